@@ -21,7 +21,6 @@ const nextSteps: Readonly<Record<string, string>> = {
   flow: 'do what the message says, or look at the flow with "godwit ctl flows"',
   home: 'read the log of that home; in a cluster, run "godwit cluster status"',
   load: 'find the busiest clients with "godwit ctl traffic", and limit them or add capacity',
-  queue: 'start more workers, or retry or clear the dead letters; see "godwit ctl queues"',
   storage: 'check the disk and its free space, and read the log',
 };
 const stepAtLimit =
@@ -72,34 +71,44 @@ function clusterAlarms({ alarms, problems, hasQuorum }: ClusterStatus): Alarm[] 
 
 function queueAlarms(queue: QueueInfo): Alarm[] {
   const { name, bytes, bytesMax, deadLetters, counts } = queue;
-  const messages: string[] = [];
+  const alarms: Alarm[] = [];
+  const raise = (message: string, nextStep: string): void => {
+    alarms.push({ name: 'queue', severity: 'warning', message, nextStep });
+  };
   if (queue.isBlocked) {
-    messages.push(
-      `the queue ${name} stands still until its oldest job is finished; check that a worker may receive that job`,
+    raise(
+      `the queue ${name} stands still until its oldest job is finished`,
+      `check that a worker may receive that job, or delete it; see "godwit ctl jobs ${name}"`,
     );
   }
   if (queue.isFailing) {
-    messages.push(
-      `all recent jobs of the queue ${name} have failed; see "godwit ctl jobs ${name}"`,
+    raise(
+      `all recent jobs of the queue ${name} have failed`,
+      `remove the cause that "godwit ctl jobs ${name}" shows; the jobs then go on by themselves`,
     );
   }
   if (queue.hasQos0Worker) {
-    messages.push(
-      `a worker takes jobs of the queue ${name} with QoS 0, which deletes them unconfirmed; use QoS 1, and set qos0Workers = "refuse"`,
+    raise(
+      `a worker takes jobs of the queue ${name} with QoS 0, which deletes them unconfirmed`,
+      'let the worker use QoS 1, and set qos0Workers = "refuse"',
     );
   }
   if (bytesMax !== null && bytes >= 0.8 * bytesMax) {
-    messages.push(`the queue ${name} is ${Math.floor((100 * bytes) / bytesMax)}% full`);
-  }
-  if (counts.deadDropped > 0 && deadLetters > 0) {
-    messages.push(
-      `the queue ${name} has deleted its oldest ${counts.deadDropped} dead letters to make room`,
+    raise(
+      `the queue ${name} is ${Math.floor((100 * bytes) / bytesMax)}% full`,
+      'start more workers, or raise its bytesMax',
     );
-  } else if (deadLetters > 0) {
-    const count = `${deadLetters} dead ${deadLetters === 1 ? 'letter' : 'letters'}`;
-    messages.push(`the queue ${name} has ${count}; see "godwit ctl dead --queue ${name}"`);
   }
-  return messages.map(message => ({ name: 'queue', severity: 'warning', message }));
+  if (deadLetters > 0) {
+    const count = `${deadLetters} dead ${deadLetters === 1 ? 'letter' : 'letters'}`;
+    raise(
+      counts.deadDropped > 0
+        ? `the queue ${name} has deleted its oldest ${counts.deadDropped} dead letters to make room`
+        : `the queue ${name} has ${count}`,
+      `remove the cause that "godwit ctl dead --queue ${name}" shows, and run "godwit ctl retry --queue ${name}"`,
+    );
+  }
+  return alarms;
 }
 
 function hits({ samples }: Stats): ReadonlyMap<string, number> {

@@ -270,6 +270,6 @@ function storeWith(system: AdminSystem, name: string): UserDirectory {
 function refuseFileUser(system: AdminSystem, name: string): void {
   const found = system.passwordFiles?.().find(one => one.sharesListener && one.has(name));
   if (found === undefined) return;
-  const advice = 'change it there with "godwit passwd"';
+  const advice = 'change it there with "godwit passwd", or keep it out with "godwit ctl ban"';
   throw new Problem(409, `the user ${JSON.stringify(name)} is in ${found.file}; ${advice}`);
 }
