@@ -24,7 +24,10 @@ const userPath = (name: string): string => `/users/${pathSegment(name)}`;
 const fieldOptions = [
   repeated('--group <name>', 'a group that the user is in'),
   repeated('--allow <action:filter>', 'a right, as publish:site/%u/# or publish,subscribe:a/#'),
-  repeated('--deny <action:filter>', 'an exception to all rights'),
+  repeated(
+    '--deny <action:filter>',
+    'an exception to all rights; --allow or --deny replaces all old rules',
+  ),
   repeated('--attr <name=value>', 'an attribute for rules and mount points'),
   option('--client-id <id>', 'the only client identifier that the user may use'),
   option('--disable', 'refuse the logins of the user, and keep the sessions'),

@@ -36,6 +36,7 @@ file = ${quoted(usersFile)}
 ${storeText}
 # Stored users may do only what their own rules and the rule sets allow.
 # The users of the file may use all topics; with store = true the rules bind them too.
+# With auth.storedRights = true, a stored user's rules also bind a certificate of its name.
 [acl]
 store = "users"
 `;
