@@ -25,11 +25,19 @@ const compressed: Plugin = {
   },
 };
 
+/** Vite wraps each `import()` in code that preloads scripts and style sheets. This page has none. */
+const withoutPreloading: Plugin = {
+  name: 'without-preloading',
+  enforce: 'pre',
+  load: id =>
+    id === '\0vite/preload-helper.js' ? 'export const __vitePreload = load => load();' : null,
+};
+
 export default defineConfig({
   root: here('src/page'),
   // Relative URLs, so that the page works under any proxy path.
   base: './',
-  plugins: [compressed],
+  plugins: [withoutPreloading, compressed],
   resolve: { conditions: ['godwit-source', 'module', 'browser', 'import', 'default'] },
   oxc: { jsx: { runtime: 'automatic', importSource: 'preact' } },
   build: {
