@@ -16,6 +16,7 @@ import type { OwnLimits } from '../settings/client-limits.ts';
 import { Deadline } from '../time/timer-wheel.ts';
 import type { Delivery, StoredDelivery } from './delivery.ts';
 import type { Departure } from './departure.ts';
+import { reportFullQueue } from './full-queue.ts';
 import { MemoryQueue } from './memory-queue.ts';
 import { countDrop, dropCauses, Outcome } from './outcome.ts';
 import type { Outlet } from './outlet.ts';
@@ -279,6 +280,10 @@ export class Session extends Deadline implements SharedReceiver, QueueOwner {
 
   hasRoomFor(size: number): boolean {
     return this.queue.hasRoomFor(size);
+  }
+
+  reportFullQueue(): void {
+    reportFullQueue(this);
   }
 
   /** Sends or queues a shared message. @returns false, without counting a drop, to decline it */
