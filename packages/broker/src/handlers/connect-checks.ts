@@ -208,9 +208,11 @@ export class ConnectChecks {
     if (session === undefined) return false;
     const { mountPoint, client } = this.#connection;
     if (mountPoint !== '') {
-      for (const subscription of session.subscriptions.values()) {
-        if (!permissionFiltersOf(subscription).every(one => isBelow(mountPoint, one))) return true;
-      }
+      // One subscription inside the mount point keeps the session, with the messages that wait for it.
+      const areInside = Array.from(session.subscriptions.values(), subscription =>
+        permissionFiltersOf(subscription).every(one => isBelow(mountPoint, one)),
+      );
+      if (areInside.length > 0 && !areInside.includes(true)) return true;
     }
     if (verdicts.values().every(isAllowed => isAllowed)) return false;
     if (session.owner !== null && session.owner !== this.owner) return true;
