@@ -127,12 +127,14 @@ export class QueueFeed implements Feed, LinkedWorker {
   }
 
   advance(): void {
-    if (this.#waitsForSuback || this.#isClosed || this.#host.isChanging) return;
+    if (this.#waitsForSuback || this.#isClosed) return;
     const { link } = this.#host;
     if (this.#worker === 0) {
       this.#worker = link.add(this);
       link.tell(this.joining());
     } else if (this.#window !== this.#toldWindow) link.tell(this.#join());
+    // The worker has joined first, because only those that have joined are retried.
+    if (this.#host.isChanging) return;
     if (this.#toldWindow === 0) {
       for (const offer of this.#unsent.splice(0)) this.#answer(offer, 'returned');
     }

@@ -170,7 +170,11 @@ export class Plant implements Feature {
     const payload = Buffer.from(
       JSON.stringify({ number, value }).padEnd(random.pick([0, 0, 1500])),
     );
-    const properties = expires ? { messageExpiryInterval: expirySeconds } : undefined;
+    const properties = {
+      ...(expires && { messageExpiryInterval: expirySeconds }),
+      // No reader may take a publisher's property for the stream's own.
+      ...(number % 4 === 0 && { userProperties: [['offset', '0'] as const] }),
+    };
     const flags = { qos: 1, retain: false, dup: false } as const;
     world.trace.add(`${clientId} > reading ${number} on ${topic}${expires ? ', expires' : ''}`);
     writer.send({

@@ -210,3 +210,26 @@ test('an operator ends the pause of a job', async () => {
   assert.equal(await world.broker.queues.retryJob('jobs', 1), 1);
   assert.equal((await fedAt(client))[0].attempt, '2');
 });
+
+test('a worker that subscribes while the filter is changing gets jobs afterwards', async () => {
+  const slowAnswer = Promise.withResolvers<boolean>();
+  let isSlow = false;
+  const authorizeSubscribe = ({ clientId }: { clientId: string }) =>
+    isSlow && clientId === 'slow' ? slowAnswer.promise : true;
+  const queues = [{ name: 'jobs', filter: 'jobs/#' }];
+  const world = await durableWorld({ queues, hooks: { authorizeSubscribe } }, true);
+  await asked(await world.connected({ clientId: 'slow' }), 'news');
+  isSlow = true;
+  const changed = world.broker.streams.configure({ queues: [{ name: 'jobs', filter: 'jobs/+' }] });
+  await world.settle();
+  const late = await worker(world, 'late');
+  slowAnswer.resolve(true);
+  await settled(world, changed);
+  world.broker.publish('jobs/a', 'one', { qos: 1 });
+  await world.settle();
+  await world.clock.advance(1000);
+  assert.deepEqual(
+    (await fedAt(late)).map(({ text }) => text),
+    ['one'],
+  );
+});
