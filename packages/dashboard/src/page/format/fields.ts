@@ -64,3 +64,19 @@ export function changesOf(earlier: Uint8Array, later: Uint8Array): readonly Chan
     return [{ path, before, after, difference }];
   });
 }
+
+/** Two versions of a value as JSON. Of two objects, it shows only the fields that differ. */
+export function changeText(before: unknown, after: unknown): string {
+  const beside = (value: unknown, other: unknown): string => {
+    if (!isRecord(value) || !isRecord(other)) return JSON.stringify(value);
+    const differing = Object.entries(value).filter(
+      ([key, field]) => JSON.stringify(field) !== JSON.stringify(other[key]),
+    );
+    return JSON.stringify(Object.fromEntries(differing));
+  };
+  return `${beside(before, after)} → ${beside(after, before)}`;
+}
+
+function isRecord(value: unknown): value is Readonly<Record<string, unknown>> {
+  return value instanceof Object && !Array.isArray(value);
+}

@@ -2,6 +2,7 @@
 import { systemClock } from '@godwit/runtime';
 import type { AuditEntry } from '../../api/answers.ts';
 import { api } from '../../api/api.ts';
+import { changeText } from '../../format/fields.ts';
 import { shortTime } from '../../format/times.ts';
 import { useResource } from '../../live/resource.ts';
 import { Listed } from '../../parts/listed.tsx';
@@ -67,9 +68,7 @@ function whatOf({ method, path, details, changes = [] }: AuditEntry): string {
     ([name, value]) => `${name}=${typeof value === 'object' ? JSON.stringify(value) : value}`,
   );
   const [, , , ...place] = path.split('/').map(decoded);
-  const values = changes.map(
-    ({ name, before, after }) => `${name}: ${JSON.stringify(before)} → ${JSON.stringify(after)}`,
-  );
+  const values = changes.map(({ name, before, after }) => `${name}: ${changeText(before, after)}`);
   return [method.toLowerCase(), place.join('/'), ...about, ...values].join(' ');
 }
 
