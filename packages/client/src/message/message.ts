@@ -28,10 +28,6 @@ export class Message implements Readonly<PublishInit> {
   /** Undefined once the message is answered. */
   #receipt: Receipt | null | undefined;
 
-  static {
-    receiptOf = message => message.#receipt;
-  }
-
   constructor(packet: PublishPacket, receipt?: Receipt | null) {
     const { properties } = packet;
     const expiry = properties?.messageExpiryInterval;
@@ -47,6 +43,8 @@ export class Message implements Readonly<PublishInit> {
     this.correlationData = properties?.correlationData;
     this.userProperties = properties?.userProperties ?? [];
     this.#receipt = receipt;
+    // A static block would be the place for this, but React Native's bundler cannot compile one.
+    receiptOf ??= message => message.#receipt;
   }
 
   /** Whether `ack`, `nack` or `abandon` was called. Always true for QoS 0. */
