@@ -130,9 +130,12 @@ async function ruleSet({ signedIn, mqttUrl }: Shared): Promise<void> {
   // A change by somebody else is not overwritten.
   await page.getByRole('link', { name: 'paint' }).click();
   await field(page, 'Description').fill('dry');
-  const { origin } = new URL(page.url());
-  const data = { rules: [{ deny: 'publish', topics: 'paint/#' }] };
-  await page.request.put(`${origin}/api/v1/rule-sets/paint`, { data, headers: { origin } });
+  const status = await page.evaluate(async origin => {
+    const body = JSON.stringify({ rules: [{ deny: 'publish', topics: 'paint/#' }] });
+    const headers = { 'content-type': 'application/json', 'godwit-origin': origin };
+    return (await fetch('api/v1/rule-sets/paint', { method: 'PUT', headers, body })).status;
+  }, new URL(page.url()).origin);
+  equal(status, 200);
   await click(page, 'Save');
   await page.getByText('Somebody has changed this').waitFor();
   await page.reload();
