@@ -1,9 +1,8 @@
 /** Turns a Protobuf message into one object for a flow's expressions, with the names of its file. */
 import { shortestFloat, whole } from '@godwit/protocol/sparkplug';
 import type { Enum, Field, MapField, Type } from 'protobufjs';
-import type { FieldPath } from '../rules/syntax-tree.ts';
 import { toTime } from '../rules/times.ts';
-import type { DecodeField, FlowMessage } from '../rules/variables.ts';
+import type { DecodeField, FieldPath, FlowMessage } from '../rules/variables.ts';
 import type { Decoded } from './decoder.ts';
 import { loadProtoType, type ProtoType } from './proto-file.ts';
 

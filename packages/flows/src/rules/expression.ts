@@ -11,11 +11,12 @@ import {
   accessors,
   calledName,
   childrenOf,
+  findPaths,
   loopMacros,
   matchDefaultsToFields,
   nodesOf,
 } from './syntax-tree.ts';
-import type { Variables } from './variables.ts';
+import type { FieldPath, Variables } from './variables.ts';
 
 /** The text of a rule is wrong. */
 export class RuleSyntaxError extends RangeError {
@@ -100,8 +101,12 @@ export class Expression {
     this.#needsObject = nodes.some(namesPayloadField) && !nodes.some(testsPayloadType);
   }
 
-  get syntaxTree(): ASTNode {
-    return this.#run.ast;
+  /** Adds the paths that the expression reads to `found`. @returns the paths of its result */
+  findPaths(
+    bound: ReadonlyMap<unknown, readonly FieldPath[]>,
+    found: FieldPath[],
+  ): readonly FieldPath[] {
+    return findPaths(this.#run.ast, bound, found);
   }
 
   /** The calls of `protobuf()`. `typeName` is null if the expression computes it. */

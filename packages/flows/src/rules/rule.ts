@@ -11,8 +11,8 @@ import {
   resultLengthMax,
 } from './exact-json.ts';
 import { Expression, MissingFieldError, type ProtobufCall, RuleSyntaxError } from './expression.ts';
-import { type FieldPath, findPaths } from './syntax-tree.ts';
 import { parseTemplate, shapeOf, type Template } from './template.ts';
+import type { FieldPath } from './variables.ts';
 import { type DecodedValue, type FlowMessage, Variables } from './variables.ts';
 
 /** The keys of a flow that hold expressions. */
@@ -132,9 +132,9 @@ export class Rule {
   /** The fields that the expressions read, each with up to two names before it. */
   get fieldPaths(): FieldPath[] {
     const found: FieldPath[] = [];
-    const items = this.#each === null ? [] : findPaths(this.#each.syntaxTree, new Map(), []);
-    for (const { syntaxTree } of this.#expressions) {
-      findPaths(syntaxTree, new Map([['item', items]]), found);
+    const items = this.#each === null ? [] : this.#each.findPaths(new Map(), []);
+    for (const expression of this.#expressions) {
+      expression.findPaths(new Map([['item', items]]), found);
     }
     return found;
   }

@@ -1,11 +1,9 @@
 /** Walks the syntax tree of an expression. */
 import type { ASTNode } from '@marcbachmann/cel-js';
+import type { FieldPath } from './variables.ts';
 
 export const loopMacros: readonly string[] = ['all', 'exists', 'exists_one', 'map', 'filter'];
 export const accessors: readonly string[] = ['.', '.?', '[]', '[?]'];
-
-/** The names that lead to a value that a rule reads, as `payload`, `a`, `b`. Indexes are left out. */
-export type FieldPath = readonly string[];
 
 export function childrenOf(node: ASTNode): ASTNode[] {
   if (node.op === 'value' || node.op === 'id') return [];

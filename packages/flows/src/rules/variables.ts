@@ -101,3 +101,6 @@ function decode(payload: Uint8Array): unknown {
     return payload;
   }
 }
+
+/** The names that lead to a value that a rule reads, as `payload`, `a`, `b`. Indexes are left out. */
+export type FieldPath = readonly string[];
