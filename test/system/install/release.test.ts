@@ -16,8 +16,9 @@ test('a release has four files that work, their licences and checksums', async t
   equal(checked.match(/\.(tgz|deb)(\.licences\.txt)?: OK$/gm)?.length, 8);
   const licences = (pattern: string): string =>
     readFileSync(globSync(join(folder, `${pattern}.licences.txt`))[0], 'utf8');
-  for (const part of [/^zod \S+: MIT$/m, /preact/, /uplot/, /^Node\.js is licensed/m, /golang-/])
+  for (const part of [/^zod \S+: MIT$/m, /preact/, /uplot/, /^Node\.js is licensed/m])
     match(licences('*.deb'), part);
+  match(licences('*.deb'), /^==== golang\.org\/x\/crypto: LICENSE ====\s+Copyright/m);
   match(licences('godwit-client-*'), /^LICENSE\.ws\n\nCopyright/m);
   await rejects(release(), /is not empty/);
 });
