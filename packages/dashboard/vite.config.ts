@@ -25,7 +25,7 @@ const compressed: Plugin = {
   },
 };
 
-/** Vite wraps each `import()` in code that preloads scripts and style sheets. This page has none. */
+/** Leaves out Vite's code for preloading files before an `import()`. The dashboard preloads none. */
 const withoutPreloading: Plugin = {
   name: 'without-preloading',
   enforce: 'pre',

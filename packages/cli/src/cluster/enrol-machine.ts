@@ -173,7 +173,10 @@ function found(place: MachinePlace, flags: InitFlags): Promise<void> {
   });
 }
 
-/** The first machine has lost its data. A new cluster would be a second broker behind one balancer. */
+/**
+ * Lets a cluster's first machine join again after it has lost its data. If it started a new cluster
+ * instead, a load balancer would spread the clients over two unrelated brokers.
+ */
 async function returnEmptied(
   place: MachinePlace,
   flags: InitFlags,

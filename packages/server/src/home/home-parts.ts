@@ -15,7 +15,7 @@ import { withoutQueueDefaults } from './queue-limits.ts';
 import type { SchemaLoader } from './schema-loader.ts';
 import type { SysTopics } from './sys-topics.ts';
 
-/** What the parts work on. */
+/** The broker, configuration and storage of one home, to which settings are applied. */
 export interface Home extends Pick<OpenedHome, 'host' | 'role' | 'storage'> {
   readonly broker: Broker;
   readonly live: LiveConfig;

@@ -37,7 +37,7 @@ export class World {
   /** Add all features before the first machine boots. */
   readonly features: Feature[] = [];
   readonly remote: ScriptedRemote = new ScriptedRemote();
-  /** The settings of the listener that the script's clients use. */
+  /** The settings of the listener that the randomly acting MQTT clients connect to. */
   listener: Partial<ListenerConfig> = {};
   #config: Config | null = null;
   /** The processes that are reading their configuration again. */
