@@ -159,13 +159,11 @@ export class Authorizer {
   #receiveFilter(client: ClientInfo, first: ClientAcl): (topic: string) => boolean {
     const reported: string[] = [];
     let acl: ClientAcl | null = first;
-    let clients = this.#clients;
     return topic => {
-      // Rule sets change in place, and nothing reauthorizes the session of a client that is offline.
-      if (clients !== this.#clients) {
-        clients = this.#clients;
-        acl = this.of(client);
-      }
+      // Nothing reauthorizes the session of a client that is offline, so its filter follows the rules.
+      const current = this.of(client);
+      // A disabled user cannot connect, and its session collects messages until it is enabled.
+      if (current !== revoked) acl = current;
       if (acl === null || acl.receive(topic)) return true;
       if (reported.length < reportedTopicsMax && !reported.includes(topic)) {
         reported.push(topic);

@@ -138,6 +138,36 @@ test('a session does not outlive its identity', async () => {
   }
 });
 
+test('the session of a client that is offline collects what the rules allow now', async () => {
+  const deny = (topics: string) => [everything, { deny: 'receive', topics }];
+  const patch = (site: AccessSite, fields: object) => site.call('PATCH', '/users/ada', fields);
+  const changeRuleSet = (site: AccessSite) =>
+    site.call('PUT', '/rule-sets/g', { rules: [{ group: 'g', allow: 'publish', topics: 'g' }] });
+  const cases: Record<string, [string, (site: AccessSite) => Promise<unknown>]> = {
+    'a deny rule is removed': ['south', site => patch(site, { rules: [everything] })],
+    'a deny rule is changed': ['south', site => patch(site, { rules: deny('west') })],
+    'a rule set changes while the user is disabled': [
+      'north',
+      site => patch(site, { disabled: true }).then(() => changeRuleSet(site)),
+    ],
+  };
+  for (const way of ways) {
+    for (const [what, [topic, change]] of Object.entries(cases)) {
+      await using site = await AccessSite.start(`${rules}\n[auth]\nstoredRights = true`, {}, true);
+      await site.addUser('ada', { rules: deny('south') });
+      await site.addUser('meter');
+      await subscribe(await site.connect('ada', stored, way), '#');
+      site.server.broker.disconnect('ada');
+      await change(site);
+      await publish(await site.connect('meter'), topic);
+      equal(site.server.broker.metrics.messagesDroppedUnauthorized, 0, `${way}: ${what}`);
+      await patch(site, { disabled: false });
+      const again = await site.connect('ada', stored, way);
+      equal((await again.expect(PacketType.publish)).topic, topic);
+    }
+  }
+});
+
 test('with any-user, a user who may not keep the subscriptions gets a new session', async () => {
   await using site = await AccessSite.start(`${rules}\n[auth]\nsessionTakeover = "any-user"`);
   await site.addUser('ada');

@@ -80,8 +80,12 @@ export class Rights implements Feature {
     const { world, deniedUntilMs } = plant;
     world.trace.add(`denied: ${denied}`);
     plant.denied = denied;
-    // A disabled user keeps its sessions and their messages, so it may miss nothing.
-    if (denied !== null && denied !== 'connect') deniedUntilMs[denied] = Number.POSITIVE_INFINITY;
+    // A disabled user keeps its sessions and their messages. The sessions go on with the receive
+    // rules that they applied last, which may be those of an earlier change.
+    const mayFilter = denied === 'connect' && deniedUntilMs.receive > 0;
+    const missing = mayFilter ? 'receive' : denied;
+    if (missing !== null && missing !== 'connect')
+      deniedUntilMs[missing] = Number.POSITIVE_INFINITY;
     this.#isInForce = false;
     this.#version += 1;
     const version = this.#version;
@@ -89,7 +93,7 @@ export class Rights implements Feature {
       if (version !== this.#version) return;
       this.#isInForce = true;
       for (const right of ['subscribe', 'receive'] as const) {
-        if (right !== denied)
+        if (right !== missing)
           deniedUntilMs[right] = Math.min(deniedUntilMs[right], world.clock.wallMs());
       }
     };
