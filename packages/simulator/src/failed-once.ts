@@ -9,9 +9,10 @@ export interface FailedOnce {
   readonly switches?: readonly string[];
 }
 
-/** The switches that are on when these are off. `hooks` and `stored-rights` are always off. */
+/** The switches that are on when these are off. Three more switches are always off. */
 function allBut(...off: readonly string[]): string[] {
-  return allSwitches.filter(name => ![...off, 'hooks', 'stored-rights'].includes(name));
+  const leftOut = [...off, 'hooks', 'stored-rights', 'takeovers'];
+  return allSwitches.filter(name => !leftOut.includes(name));
 }
 
 export const failedOnce: readonly FailedOnce[] = [

@@ -35,11 +35,12 @@ export class FieldDevice {
   async run(): Promise<void> {
     const { random, trace } = this.#world;
     trace.add('field device');
-    await this.#client.connect({
-      clientId: 'device',
+    this.#client.send({
+      ...{ type: PacketType.connect, clientId: 'device', cleanStart: true },
       protocolVersion: this.#version,
       keepAlive: this.#keepAliveMs / 1000,
     });
+    await this.#client.expect(PacketType.connack, { timeoutMs: this.#world.leaseCheckMs });
     const acts = [
       () => this.#uploadSlowly(),
       () => this.#sendBacklog(),
@@ -80,7 +81,7 @@ export class FieldDevice {
     await clock.advance(random.int(0, this.#keepAliveMs / 2));
     this.#client.send({ type: PacketType.pingreq });
     clock.stall(random.pick([700, 4_000, 60_000]));
-    await this.#client.expect(PacketType.pingresp);
+    await this.#client.expect(PacketType.pingresp, { timeoutMs: this.#world.leaseCheckMs });
   }
 
   async #acknowledged(messages: readonly PublishPacket[]): Promise<void> {

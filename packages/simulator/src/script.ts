@@ -281,7 +281,7 @@ export class Script {
       keepAlive: 0,
       clientId: probe.clientId,
     });
-    await clock.settle();
+    await clock.advance(this.#world.leaseCheckMs);
     const all = { filter: '#', qos: 2, noLocal: false, retainAsPublished: true } as const;
     probe.request(packetId => ({
       type: PacketType.subscribe,

@@ -11,6 +11,7 @@ import { Queues } from './features/queues.ts';
 import { Rights } from './features/rights.ts';
 import { Streams } from './features/streams.ts';
 import { subscribers } from './features/subscribers.ts';
+import { takeovers } from './features/takeovers.ts';
 import { delays, mountPoints, rewrites, schemas, stamps } from './features/ways-in.ts';
 import { Plant } from './plant/plant.ts';
 import type { Action, Feature } from './world/feature.ts';
@@ -30,6 +31,7 @@ const features: Readonly<Record<string, (plant: Plant) => Feature>> = {
   flows,
   streams: plant => new Streams(plant),
   presence,
+  takeovers,
   alarms,
 };
 
@@ -43,6 +45,9 @@ export const allSwitches: readonly string[] = [
   ...['exports', 'changes', 'delayed-syncs', 'stored-rights'],
 ];
 
+/** What does not apply to a cluster's node, whose disk is only a cache of the log servers. */
+const ownDiskOnly: readonly string[] = ['disk-faults', 'exports'];
+
 /** Upper bound on the time without faults in which all promises must be fulfilled. */
 const calmSecondsMax = 600;
 
@@ -50,10 +55,12 @@ const calmSecondsMax = 600;
 export function draw(seed: number): { switches: readonly string[]; homes: number } {
   const random = new SeededRandom((seed * 31 + 5) >>> 0);
   const chance = random.pick([0.3, 0.6, 0.9]);
-  const drawn = allSwitches.filter(() => random.chance(chance));
+  const drawn = allSwitches.filter(name => name !== 'takeovers' && random.chance(chance));
   const homes = random.pick([1, 1, 1, 3]);
   const isSteady = homes === 1 && random.chance(0.15);
-  const leftOut = isSteady ? harshFaults : ['hooks'];
+  const isCluster = homes === 1 && !isSteady && random.chance(0.2);
+  if (isCluster) drawn.push('takeovers');
+  const leftOut = isSteady ? harshFaults : ['hooks', ...(isCluster ? ownDiskOnly : [])];
   return { switches: drawn.filter(name => !leftOut.includes(name)), homes };
 }
 

@@ -62,6 +62,26 @@ export const featureMutants: Readonly<Record<string, FeatureMutant>> = {
     fault: { config: config => ({ ...config, auth: { ...config.auth, storedRights: false } }) },
     finding: 'forbidden and delivered',
   },
+  'a replaced home lets a client in': {
+    switches: ['takeovers'],
+    fault: { takeoverWithout: 'admission' },
+    finding: 'acknowledged and lost',
+  },
+  'a home reads from clients without a lease': {
+    switches: ['takeovers'],
+    fault: { takeoverWithout: 'lease' },
+    finding: 'acknowledged and lost',
+  },
+  'a new home does not wait for the old lease to end': {
+    switches: ['takeovers'],
+    fault: { takeoverWithout: 'outlast' },
+    finding: 'acknowledged and lost',
+  },
+  'a node reads from one damaged replica only': {
+    switches: ['takeovers'],
+    fault: { takeoverWithout: 'replicas' },
+    finding: 'did not start: Error: no node can take over',
+  },
   'stamps are missing': {
     switches: ['stamps', 'subscribers'],
     fault: { config: config => ({ ...config, topics: {} }) },

@@ -38,6 +38,10 @@ export class EdgeStream implements ByteStream {
     this.#outbound = new PacketLane();
   }
 
+  get isObserved(): boolean {
+    return this.#observer !== null;
+  }
+
   get bufferedBytes(): number {
     return this.#stream.bufferedBytes;
   }

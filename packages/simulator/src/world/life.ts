@@ -9,6 +9,7 @@ import type { Engine } from '@godwit/storage';
 import { type Disk, LocalEngine, type LocalEngineOptions } from '@godwit/storage-local';
 import type { SeededRandom } from '@godwit/testkit';
 import type { ByteStream } from '@godwit/transport';
+import type { TakeoverRule } from './cluster-node.ts';
 import { EdgeStream } from './edge-stream.ts';
 import { type Calendar, LifeClock } from './life-clock.ts';
 import type { ScriptedRemote } from './scripted-remote.ts';
@@ -28,6 +29,8 @@ export interface Fault {
   hooks?(hooks: AsyncHooks): AsyncHooks;
   /** Changes what the server is told, at its start and at each reload. */
   config?(config: Config): Config;
+  /** A rule that the nodes of a cluster do not follow. */
+  readonly takeoverWithout?: TakeoverRule;
 }
 
 export interface LifeOptions {
@@ -35,7 +38,8 @@ export interface LifeOptions {
   readonly clock: Clock;
   readonly calendar: Calendar;
   readonly random: SeededRandom;
-  readonly disk: Disk;
+  /** In a cluster, the disk comes with the takeover. */
+  readonly disk: Disk | Promise<Disk>;
   readonly config: () => Config;
   readonly engine: Pick<LocalEngineOptions, 'limits' | 'syncIntervalMs'>;
   readonly remote: ScriptedRemote;
@@ -136,6 +140,15 @@ export class Life {
     }
   }
 
+  /** Breaks the connections that the model of the script's clients observes. */
+  dropObserved(): void {
+    for (const stream of this.#streams) {
+      if (!stream.isObserved) continue;
+      stream.kill();
+      this.#streams.delete(stream);
+    }
+  }
+
   /** Ends the simulated process. */
   end(): void {
     this.#isOver = true;
@@ -171,16 +184,8 @@ export class Life {
   }
 
   async #start(): Promise<void> {
-    const {
-      name,
-      disk,
-      random,
-      fault,
-      remote,
-      dataId = 'original',
-      onReady,
-      onFailure,
-    } = this.#options;
+    const { name, random, fault, remote, dataId = 'original', onReady, onFailure } = this.#options;
+    const disk = await this.#options.disk;
     const clock = this.#clock;
     const config = this.#config();
     const mesh = this.#options.mesh?.(clock);

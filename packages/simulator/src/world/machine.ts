@@ -1,12 +1,14 @@
 /** One simulated machine: a disk, and the broker processes that run on it one after another. */
 import type { Mesh } from '@godwit/broker';
 import type { ListenerConfig } from '@godwit/server';
+import type { Disk } from '@godwit/storage-local';
 import type { SimulatedDisk } from '@godwit/storage-local/simulated-disk';
 import { SeededRandom } from '@godwit/testkit';
 import type { ByteStream } from '@godwit/transport';
 import type { Model } from '../model/model.ts';
 import { EdgeStream } from './edge-stream.ts';
 import { Life, type LifeOptions } from './life.ts';
+import type { LogServers } from './log-servers.ts';
 
 /** Small segments, so that a log has many, and a small quota, so that it is often full. */
 const engineLimits = {
@@ -22,6 +24,8 @@ export interface MachineOptions
     'name' | 'clock' | 'calendar' | 'config' | 'remote' | 'hooks' | 'hasAlarms' | 'fault' | 'mesh'
   > {
   readonly disk: SimulatedDisk;
+  /** With log servers, each process is another node of a cluster, and brings its own disk. */
+  readonly logServers: LogServers | null;
   readonly syncIntervalMs: number;
   readonly model: Model;
   /** Gives each process its own random numbers. */
@@ -97,7 +101,8 @@ export class Machine {
   stop(): void {
     const life = this.#life!;
     this.trace('stop');
-    void life.stop().then(() => {
+    void life.stop().then(async () => {
+      if (this.#life === life) await this.#options.logServers?.release();
       if (this.#life !== life) return;
       // Releases the lock, as the end of a process does.
       this.disk.crash();
@@ -112,7 +117,7 @@ export class Machine {
     const life = new Life({
       ...this.#options,
       random: new SeededRandom(nextSeed()),
-      disk: this.disk,
+      disk: this.#options.logServers === null ? this.disk : this.#takeOver(),
       engine: { limits: engineLimits, syncIntervalMs: this.#options.syncIntervalMs },
       onRecovered: () => {
         this.#hasData = true;
@@ -142,10 +147,24 @@ export class Machine {
     this.#died(isPowerCut ? 'power cut' : 'killed');
   }
 
+  /** Forgets the process, which goes on running. For the model of the script's clients it has died. */
+  abandon(): void {
+    this.#life!.dropObserved();
+    this.#life = null;
+    this.#options.model.crashed(this.#options.isHomeOf);
+  }
+
   /** Ends the process without telling the model. */
   end(): void {
+    this.#options.logServers?.kill();
     this.#life?.end();
     this.#life = null;
+  }
+
+  async #takeOver(): Promise<Disk> {
+    const { disk, files } = await this.#options.logServers!.takeOver();
+    this.useDisk(files);
+    return disk;
   }
 
   /** The engine has stopped for good: the broker must have, too. */
@@ -153,6 +172,10 @@ export class Machine {
     this.trace('failed');
     if (life.openStreams > 0) {
       this.#options.model.ledger.fail('the disk failed, and connections are still open');
+    }
+    if (life !== this.#life) {
+      life.end();
+      return;
     }
     // What a failed sync left behind shows after the next power cut.
     this.disk.powerCut();

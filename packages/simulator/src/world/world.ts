@@ -21,6 +21,7 @@ import type { Feature } from './feature.ts';
 import { homeConfig, type Settings } from './home-config.ts';
 import { type Fault, firstHome, type Life } from './life.ts';
 import type { Calendar } from './life-clock.ts';
+import { LogServers } from './log-servers.ts';
 import { Machine } from './machine.ts';
 import { ScriptedRemote } from './scripted-remote.ts';
 import type { Trace } from './trace.ts';
@@ -34,6 +35,8 @@ export class World {
   readonly network: FaultNetwork;
   /** Null for a single broker. */
   readonly backbone: Backbone | null = null;
+  /** Null unless the only home runs in a cluster. */
+  readonly logServers: LogServers | null = null;
   readonly model: Model;
   readonly clients: readonly Client[];
   readonly trace: Trace;
@@ -111,6 +114,10 @@ export class World {
       this.backbone = new Backbone(names, clock, new SeededRandom(random.uint32()), trace, splits);
       this.backbone.onChange = () => this.#followMap();
     }
+    if (switches.has('takeovers')) {
+      const own = new SeededRandom(random.uint32());
+      this.logServers = new LogServers(clock, own, fault.takeoverWithout);
+    }
     this.#addMachine(firstHome, firstDisk);
     this.#followMap();
   }
@@ -138,6 +145,11 @@ export class World {
     return this.backbone === null || this.#isQuiet;
   }
 
+  /** A cluster's home asks the log servers before it admits a client, and after it has stood still. */
+  get leaseCheckMs(): number {
+    return this.logServers === null ? 0 : 20;
+  }
+
   /** The process of the first home, if it accepts clients. */
   get first(): Life | null {
     return this.#machines.get(firstHome)!.life;
@@ -154,8 +166,7 @@ export class World {
   }
 
   /** A connection without faults that only a feature's own model sees; null while the home is down. */
-  dial(clientId: string): ByteStream | null {
-    const life = this.lifeOf(clientId);
+  dial(clientId: string, life: Life | null = this.lifeOf(clientId)): ByteStream | null {
     if (life === null) return null;
     const [near, far] = memoryPair(this.clock.defer);
     const stream = new EdgeStream(far, null, this.clock.wallMs);
@@ -307,9 +318,9 @@ export class World {
   }
 
   #addMachine(name: string, disk: SimulatedDisk): void {
-    const { clock, calendar, model, backbone } = this;
+    const { clock, calendar, model, backbone, logServers } = this;
     const machine = new Machine({
-      ...{ name, clock, calendar, model, disk },
+      ...{ name, clock, calendar, model, disk, logServers },
       config: () => this.config,
       remote: this.remote,
       hooks: own => this.features.reduce((hooks, feature) => feature.hooks?.(hooks) ?? hooks, own),

@@ -1,5 +1,6 @@
 import { deepEqual, equal, ok, rejects, throws } from 'node:assert/strict';
 import { test } from 'node:test';
+import { sleep } from '@godwit/runtime';
 import { EngineError } from '@godwit/storage';
 import { SeededRandom, VirtualClock } from '@godwit/testkit';
 import { DataDirectory } from '../data-directory.ts';
@@ -52,6 +53,35 @@ test('a copy follows new prefixes, reused names and a changed superblock', async
     const texts = await Promise.all((await next.list()).map(name => readText(next, name)));
     deepEqual(texts, ['again', superblock, 'long'.repeat(5_000)]);
   }
+});
+
+test('the lease stays current while a large write crosses a slow link', async () => {
+  async function hasLapsed(bytesPerMs: number, isPaced: boolean): Promise<boolean> {
+    const clock = new VirtualClock();
+    let idleAtMs = 0;
+    // A request waits behind all bytes that the node has sent before it.
+    const travel = (bytes = 0) => {
+      idleAtMs = Math.max(clock.monotonicMs(), idleAtMs) + bytes / bytesPerMs;
+      return sleep(clock, Math.floor(idleAtMs - clock.monotonicMs()));
+    };
+    const logs = new MemoryLogs(512 * 1024).connect({ travel });
+    const files = new SimulatedDisk({ clock, random: new SeededRandom(1) });
+    // On a clock that stands still, every append seems to take no time.
+    const copy = new DiskCopy(files, logs, isPaced ? clock : { ...clock, monotonicMs: () => 0 });
+    let [lease, isStored, lapses] = [null as HomeLease | null, false, 0];
+    void (async () => {
+      lease = await HomeLease.claim(logs.home, clock, emptyHome('test'), {});
+      await store(await copy.takeOver(lease), 'accept-00000001.log', 'x'.repeat(600_000));
+      isStored = true;
+    })();
+    while (!isStored) {
+      await clock.advance(100);
+      if (!lease!.isCurrent()) lapses += 1;
+    }
+    return lapses > 0;
+  }
+  for (const bytesPerMs of [40, 70, 100]) equal(await hasLapsed(bytesPerMs, true), false);
+  equal(await hasLapsed(40, false), true, 'without pacing');
 });
 
 test('a copy that is up to date downloads no record again', async () => {
