@@ -6,6 +6,8 @@ import type { SimulatedDisk } from '@godwit/storage-local/simulated-disk';
 import type { SeededRandom } from '@godwit/testkit';
 import { ClusterNode, type TakeoverRule } from './cluster-node.ts';
 
+/** Upper bound on the time in which a home that reaches the log servers renews its lease. */
+export const leaseCheckMs = 20;
 const attemptsMax = 20;
 
 export class LogServers {

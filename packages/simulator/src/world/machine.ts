@@ -1,5 +1,6 @@
 /** One simulated machine: a disk, and the broker processes that run on it one after another. */
 import type { Mesh } from '@godwit/broker';
+import type { Clock } from '@godwit/runtime';
 import type { ListenerConfig } from '@godwit/server';
 import type { Disk } from '@godwit/storage-local';
 import type { SimulatedDisk } from '@godwit/storage-local/simulated-disk';
@@ -8,7 +9,7 @@ import type { ByteStream } from '@godwit/transport';
 import type { Model } from '../model/model.ts';
 import { EdgeStream } from './edge-stream.ts';
 import { Life, type LifeOptions } from './life.ts';
-import type { LogServers } from './log-servers.ts';
+import { type LogServers, leaseCheckMs } from './log-servers.ts';
 
 /** Small segments, so that a log has many, and a small quota, so that it is often full. */
 const engineLimits = {
@@ -86,7 +87,8 @@ export class Machine {
   }
 
   acceptClient(stream: ByteStream, listener: Partial<ListenerConfig>): void {
-    const { model, clock } = this.#options;
+    const { model, clock, logServers } = this.#options;
+    if (logServers !== null) reportCloseLate(stream, clock);
     if (this.#life?.isReady)
       this.#life.accept(new EdgeStream(stream, model.watch(), clock.wallMs), listener);
     else stream.destroy();
@@ -190,4 +192,17 @@ export class Machine {
     this.end();
     this.#options.model.crashed(this.#options.isHomeOf);
   }
+}
+
+/**
+ * A cluster's home holds a CONNECT back while it checks its lease, and handles it before a close
+ * that came meanwhile. The model observes the stream in front of that, and must see the same order.
+ */
+function reportCloseLate(stream: ByteStream, clock: Clock): void {
+  const open = stream.open.bind(stream);
+  stream.open = handlers =>
+    open({
+      ...handlers,
+      onClose: error => clock.after(leaseCheckMs, () => handlers.onClose(error)),
+    });
 }

@@ -21,7 +21,7 @@ import type { Feature } from './feature.ts';
 import { homeConfig, type Settings } from './home-config.ts';
 import { type Fault, firstHome, type Life } from './life.ts';
 import type { Calendar } from './life-clock.ts';
-import { LogServers } from './log-servers.ts';
+import { LogServers, leaseCheckMs } from './log-servers.ts';
 import { Machine } from './machine.ts';
 import { ScriptedRemote } from './scripted-remote.ts';
 import type { Trace } from './trace.ts';
@@ -147,7 +147,7 @@ export class World {
 
   /** A cluster's home asks the log servers before it admits a client, and after it has stood still. */
   get leaseCheckMs(): number {
-    return this.logServers === null ? 0 : 20;
+    return this.logServers === null ? 0 : leaseCheckMs;
   }
 
   /** The process of the first home, if it accepts clients. */
