@@ -13,7 +13,7 @@ services:
       - data:/var/lib/godwit
       - ./godwit.toml:/etc/godwit/godwit.toml:ro
     restart: unless-stopped
-    # limits.closeGraceMs goes to the clients, and as much again to the disk.
+    # limits.closeGraceMs goes to the clients, as much to streams and queues, and as much to the disk.
     stop_grace_period: 30s
     read_only: true
     tmpfs:

@@ -67,7 +67,7 @@ resources:
   limits:
     memory: 2Gi
 
-# Above twice limits.closeGraceMs: clients get as long, and the disk as long again.
+# Above three times limits.closeGraceMs: clients, streams and the disk each get that long.
 terminationGracePeriodSeconds: 30
 
 podAnnotations: {}

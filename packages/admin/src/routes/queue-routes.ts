@@ -24,6 +24,7 @@ const queue = z.object({
   workers: z.int(),
   isBlocked: z.boolean().optional().describe('It waits for its oldest unfinished job.'),
   isFailing: z.boolean().optional().describe('All recent jobs have failed, so none is given up.'),
+  lacksWorkers: z.boolean().optional().describe('Jobs have waited for a minute without a worker.'),
   hasQos0Worker: z
     .boolean()
     .optional()

@@ -87,6 +87,12 @@ function queueAlarms(queue: QueueInfo): Alarm[] {
       `remove the cause that "godwit ctl jobs ${name}" shows; the jobs then go on by themselves`,
     );
   }
+  if (queue.lacksWorkers) {
+    raise(
+      `the queue ${name} has waiting jobs and no worker`,
+      `start a worker, or see with "godwit ctl refused" why the workers are turned away`,
+    );
+  }
   if (queue.hasQos0Worker) {
     raise(
       `a worker takes jobs of the queue ${name} with QoS 0, which deletes them unconfirmed`,

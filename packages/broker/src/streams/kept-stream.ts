@@ -176,7 +176,7 @@ export class KeptStream implements ReaderOwner {
       bytes,
       firstOffset: doneUpTo + 1,
       lastOffset: lastNumber,
-      oldestAtMs: messages === 0 ? null : (this.#oldest.timeMs ?? this.#newestMs),
+      oldestAtMs: messages === 0 ? null : (this.#oldest.calendarMs ?? this.#newestMs),
       readers,
       lagMessages: Math.max(0, lastNumber - Math.max(slowest, doneUpTo)),
       dropped,

@@ -11,6 +11,12 @@ export class OldestTime {
     this.#reader = reader;
   }
 
+  /** The arrival by today's calendar, so that the age is right although the clock was set since. */
+  get calendarMs(): number | null {
+    if (this.timeMs === null) return null;
+    return this.timeMs + this.#reader.leadMs(this.#doneUpTo + 1) - this.#reader.leadMs();
+  }
+
   async refresh(): Promise<void> {
     const { doneUpTo } = this.#reader;
     if (doneUpTo === this.#doneUpTo && this.timeMs !== null) return;

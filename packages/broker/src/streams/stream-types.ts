@@ -149,6 +149,8 @@ export interface QueueInfo {
   readonly isBlocked?: boolean;
   /** All recent jobs have failed, so none is given up until a job succeeds. */
   readonly isFailing?: boolean;
+  /** Jobs have waited for a minute while no worker was connected. */
+  readonly lacksWorkers?: boolean;
   /** A worker with QoS 0 has taken jobs in the last ten minutes. */
   readonly hasQos0Worker?: boolean;
   readonly deadLetters: number;

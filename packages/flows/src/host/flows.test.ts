@@ -215,7 +215,9 @@ describe('steering a flow', () => {
     await world.run(world.flows.setPaused('f', true));
     await world.restart();
     await world.publish(['1', '2']);
+    equal(world.alarms, 'flow f was paused by an operator');
     equal(await world.run(world.flows.skip('f')), 2);
+    equal(world.alarms, '');
     await world.run(world.flows.setPaused('f', false));
     await world.publish(['3']);
     deepEqual(world.remote.payloads, ['3']);

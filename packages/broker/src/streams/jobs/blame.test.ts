@@ -207,6 +207,32 @@ test('a queue reports workers with QoS 0, or refuses them', async () => {
   assert.equal(await asked(client, '$queue/jobs', { qos: 0 }), 0x8f);
 });
 
+test('a queue reports jobs that have waited for a minute without a worker', async () => {
+  const world = await start({}, []);
+  await world.clock.advance(100_000);
+  world.broker.publish('jobs/a', '0', { qos: 1 });
+  await world.clock.advance(58_000);
+  assert.equal(info(world).lacksWorkers, false);
+  await world.clock.advance(4000);
+  assert.equal(info(world).lacksWorkers, true);
+  await worker(world, 'a');
+  await world.clock.advance(1000);
+  assert.equal(info(world).lacksWorkers, false);
+});
+
+test('the age of the oldest job and message is right after the clock is set', async () => {
+  const kept = { name: 'jobs', filter: 'jobs/#' };
+  const world = await durableWorld({ queues: [kept], streams: [kept] }, true);
+  const { clock, broker } = world;
+  broker.publish('jobs/a', '0', { qos: 1 });
+  for (const [i, jumpMs] of [30 * 86_400_000, -60 * 86_400_000].entries()) {
+    clock.setWallMs(clock.wallMs() + jumpMs);
+    await clock.advance(5000);
+    for (const { oldestAtMs } of [info(world), broker.streams.list()[0]])
+      assert.equal(Math.round((clock.wallMs() - oldestAtMs!) / 1000), 5 * (i + 1));
+  }
+});
+
 test('single jobs and dead letters are listed, retried and deleted, for good', async () => {
   let world = await start({ attemptsMax: 1 }, numbers(4));
   const client = await worker(world, 'a');

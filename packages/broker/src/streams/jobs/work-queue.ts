@@ -39,6 +39,9 @@ export interface WorkQueueParts {
   workers(): ReadonlySet<Worker>;
 }
 
+/** Workers may be away for this long, as during their restart, before the queue reports it. */
+const secondsWithoutWorkerMax = 60;
+
 export class WorkQueue implements ReaderOwner {
   /** Null while the queue is gone or stopped. */
   settings: QueueSettings | null = null;
@@ -55,6 +58,8 @@ export class WorkQueue implements ReaderOwner {
   readonly #suspects: Job[] = [];
   readonly #outage = new Outage<Worker>();
   #qos0UntilMs = 0;
+  /** For how many seconds jobs have waited while no worker was connected. */
+  #secondsWithoutWorker = 0;
   readonly #counts = { attempts: 0, done: 0, failed: 0, dead: 0 };
   /** Dispatching waits for the disk. */
   #isLoading = false;
@@ -112,6 +117,8 @@ export class WorkQueue implements ReaderOwner {
     const due = held.size > 0 && this.#isClogged ? [...held] : this.#outage.due();
     for (const job of due) this.#resume(job);
     const workers = [...this.#parts.workers()];
+    const isAlone = workers.length === 0 && this.#open.waiting > 0;
+    this.#secondsWithoutWorker = isAlone ? this.#secondsWithoutWorker + 1 : 0;
     if (workers.some(({ isStalled, window }) => !isStalled && window > 0)) {
       for (const { isStalled, isConcurrent, jobs } of workers) {
         if (isStalled && !isConcurrent) for (const job of [...jobs].reverse()) this.#takeBack(job);
@@ -235,10 +242,11 @@ export class WorkQueue implements ReaderOwner {
       waitingMessages: waiting,
       inflightMessages: [...workers()].reduce((sum, { jobs }) => sum + jobs.size, 0),
       bytes: reader.stats.waitingBytes + this.dead.chargedBytes,
-      oldestAtMs: waiting === 0 ? null : (this.oldest.timeMs ?? this.#parts.clock.calendarMs()),
+      oldestAtMs: waiting === 0 ? null : (this.oldest.calendarMs ?? this.#parts.clock.calendarMs()),
       workers: workers().size,
       isBlocked: this.#open.isBlocked,
       isFailing: this.#outage.isOn && waiting > 0,
+      lacksWorkers: this.#secondsWithoutWorker >= secondsWithoutWorkerMax,
       hasQos0Worker: this.#parts.clock.monotonicMs() < this.#qos0UntilMs,
       deadLetters: this.dead.count,
       counts: {
