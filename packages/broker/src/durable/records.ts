@@ -116,16 +116,11 @@ export class Records {
   }
 
   /**
-   * Removes a revoked subscription.
-   * @param hasQueued the subscription may still have queued messages. Its record then stays, marked
-   *   as withdrawn, so that they are not delivered after a restart.
+   * Marks a revoked subscription as withdrawn, so that a restart delivers none of its messages. A
+   * queue that is empty now may have messages again then, if their acknowledgements were not stored.
    */
-  async withdrawSubscription(
-    subscription: Subscription<Session>,
-    hasQueued: boolean,
-  ): Promise<void> {
+  async withdrawSubscription(subscription: Subscription<Session>): Promise<void> {
     const { receiver: session, filter } = subscription;
-    if (!hasQueued) return await this.removeSubscription(session, filter);
     const key = subscriptionKey(session.durable!.number, filter);
     await this.#engine.subscriptions.put(key, writeSubscription(subscription, true));
   }

@@ -101,13 +101,13 @@ function revoke(
   const { receiver: session, filter } = subscription;
   // The client may have unsubscribed while the hook was running.
   if (!session.unsubscribe(subscription)) return;
-  const hasQueued = session.load > 0;
-  if (hasQueued) session.withdraw(filter);
+  session.withdraw(filter);
   metrics.subscriptionsRevoked += 1;
   if (session.durable !== null) {
     // A write that fails for any reason but a full disk stops the engine, which reports it.
-    durability!.records.withdrawSubscription(subscription, hasQueued).catch(() => {});
+    durability!.records.withdrawSubscription(subscription).catch(() => {});
   }
+  session.forgetWithdrawn();
   hookRunner.notify('onUnsubscribe', client, () =>
     hooks.onUnsubscribe?.(hookClient(client), filter),
   );

@@ -289,6 +289,30 @@ suite('what survives the broker', () => {
       assert.equal(stored.subscriptions.values.size, 2);
     }
   });
+
+  test('does not repeat a revoked message whose acknowledgement was not stored', async () => {
+    let isAllowed = true;
+    const hooks: Hooks = { authorizeSubscribe: () => isAllowed };
+    const engine = new HandEngine(true);
+    const before = testBroker({ engine, hooks });
+    await before.settle();
+    const first = await before.connected({ clientId: 'a', properties: lasting });
+    await subscribe(first, 'gone');
+    before.broker.publish('gone', 'gone', { qos: 1 });
+    const { packetId } = await first.expect({ type: publish, topic: 'gone' });
+    // From here on the log stores no marks, as on a full disk.
+    Object.assign(engine.accepts, { writeMarks() {}, settle() {} });
+    first.send({ type: PacketType.puback, packetId, reasonCode: 0 });
+    await before.settle();
+    isAllowed = false;
+    assert.equal(await before.broker.reauthorize(), 1);
+    await before.settle();
+    const after = testBroker({ engine: engine.crash(), hooks }, before.clock);
+    await after.settle();
+    const again = after.client();
+    await again.connect({ clientId: 'a', cleanStart: false, properties: lasting });
+    await again.expectNothing();
+  });
 });
 
 suite('a welcome with an end', () => {

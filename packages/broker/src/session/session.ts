@@ -204,8 +204,10 @@ export class Session extends Deadline implements SharedReceiver, QueueOwner {
     return this.#withdrawn === null ? none : this.#withdrawn.filters;
   }
 
-  /** Forgets revoked subscriptions once no message is queued or in flight. */
-  #forgetWithdrawn({ filters }: Withdrawn): void {
+  /** Forgets revoked subscriptions if no message is queued or in flight. */
+  forgetWithdrawn(): void {
+    if (this.#withdrawn === null || this.load > 0) return;
+    const { filters } = this.#withdrawn;
     this.#withdrawn = null;
     if (this.durable !== null) this.context.durability!.forgetWithdrawn(this, filters);
   }
@@ -312,7 +314,7 @@ export class Session extends Deadline implements SharedReceiver, QueueOwner {
     groupFilter: string | null,
   ): Outcome {
     const { outlet } = this;
-    if (this.#withdrawn !== null && this.load === 0) this.#forgetWithdrawn(this.#withdrawn);
+    if (this.#withdrawn !== null) this.forgetWithdrawn();
     if (!this.mayReceive(message)) return Outcome.unauthorized;
     if (qos > 0) return this.queue.take(message, qos, retain, identifiers, groupFilter);
     if ((outlet === null || this.#isCatchingUp) && this.#queuesQos0()) {
@@ -406,7 +408,7 @@ export class Session extends Deadline implements SharedReceiver, QueueOwner {
   attach(outlet: Outlet, receiveMaximum: number): void {
     const { limits } = this.context;
     const { durable } = this;
-    if (this.#withdrawn !== null && this.load === 0) this.#forgetWithdrawn(this.#withdrawn);
+    this.forgetWithdrawn();
     const ours = durable === null ? limits.inflightMax : storedInflightMax;
     this.inflightMax = Math.min(receiveMaximum, limits.inflightMax, ours);
     if (this.outlet !== null) this.feeds?.detach();

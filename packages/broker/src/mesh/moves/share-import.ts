@@ -120,7 +120,7 @@ export class ShareImport {
     for (const filter of moved.withdrawn) {
       session.withdraw(filter);
       writes.push(
-        records.withdrawSubscription(new Subscription(session, filter, anyOptions, null), true),
+        records.withdrawSubscription(new Subscription(session, filter, anyOptions, null)),
       );
     }
     await Promise.all(writes);
