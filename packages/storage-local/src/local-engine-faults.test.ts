@@ -11,6 +11,7 @@ import type { SimulatedDisk } from './disk/simulated-disk.ts';
 import { type StartedEngine, World } from './testing/world.ts';
 
 const KIB = 1024;
+const noRoom = Object.assign(new Error('no space left on device'), { code: 'ENOSPC' });
 
 async function fill(engine: StartedEngine, count: number): Promise<void> {
   for (let n = 0; n < count; n += 1) await engine.accept(new Uint8Array(100).fill(n + 1));
@@ -179,11 +180,56 @@ suite('a disk that fails', () => {
     assert.equal((await world.start()).found.size, taken.length + 1);
   });
 
+  for (const log of ['accept', 'state']) {
+    for (const freeBytes of [0, 10 * KIB, 200 * KIB]) {
+      test(`an emptied ${log} log takes data again on a disk with ${freeBytes} free bytes`, async t => {
+        const world = new World({ segmentBytes: 256 * KIB, acceptBytesMax: 4096 * KIB });
+        const { engine } = await world.start();
+        const { accepts, retained } = engine;
+        const bytes = new Uint8Array(KIB);
+        accepts.onMark(() => 1);
+        accepts.touch(1);
+        let names = 0;
+        /** Returns the function that deletes the item, or null if the item is refused. */
+        const add = async (): Promise<(() => unknown) | null> => {
+          names += 1;
+          const name = `t${names}`;
+          if (log === 'state') {
+            const remove = () => retained.put(name, null);
+            return retained.put(name, bytes).then(
+              () => remove,
+              () => null,
+            );
+          }
+          const at = accepts.offer(bytes, 0, bytes.length, 1);
+          await world.clock.settle();
+          return at > 0 ? () => accepts.release(at) : null;
+        };
+        await world.clock.advance(1000);
+        // Another program has taken the room for the spare file.
+        const { disk } = world;
+        const open = t.mock.method(disk, 'open', () => Promise.reject(noRoom));
+        for (let n = 0; n < 300; n += 1) await (await add())?.();
+        open.mock.restore();
+        disk.bytesMax = disk.bytesUsed + freeBytes;
+        for (const round of [0, 1, 2]) {
+          const removals: (() => unknown)[] = [];
+          for (let remove = await add(); remove !== null; remove = await add())
+            removals.push(remove);
+          assert.ok(removals.length > 50, `round ${round} stored only ${removals.length} items`);
+          // The last entry may still wait for room.
+          for (const remove of removals.slice(0, -1)) await remove();
+          accepts.touch(2);
+          await world.clock.advance(5000);
+        }
+      });
+    }
+  }
+
   test('a disk that is too full to create a file leaves no gap in the segment numbers', async t => {
     const world = new World();
     const first = await world.start();
     await world.clock.settle();
-    const noRoom = Object.assign(new Error('no space left on device'), { code: 'ENOSPC' });
     const open = t.mock.method(world.disk, 'open', () => Promise.reject(noRoom));
     await fill(first, 150);
     assert.ok(open.mock.callCount() > 0);

@@ -25,7 +25,7 @@ import { completeLimits, type LocalLimits } from './local-limits.ts';
 import { LocalStats } from './local-stats.ts';
 import { LogName, listLogs, openSegments, readSegments } from './log/segment-files.ts';
 import { SegmentSet } from './log/segment-set.ts';
-import { SegmentedLog } from './log/segmented-log.ts';
+import { SegmentedLog, type SegmentedLogOptions } from './log/segmented-log.ts';
 import type { HeldValues } from './state/held-values.ts';
 import { LocalTable } from './state/local-table.ts';
 import { StateLane } from './state/state-lane.ts';
@@ -121,7 +121,10 @@ export class LocalEngine implements Engine {
       disk,
       journal,
       stats,
-      log: this.#newLog(LogName.accept, acceptSet, stats, () => this.#acceptLog.lane.roomIsBack()),
+      log: this.#newLog(LogName.accept, acceptSet, stats, {
+        liveBytes: () => this.#acceptStore.liveBytes,
+        onRoom: () => this.#acceptLog.lane.roomIsBack(),
+      }),
       set: acceptSet,
       cacheBytesMax,
       segmentBytes,
@@ -136,7 +139,10 @@ export class LocalEngine implements Engine {
       journal,
       stats,
       limits: this.#limits,
-      log: this.#newLog(LogName.state, stateSet, stats, () => this.#stateLane.roomIsBack()),
+      log: this.#newLog(LogName.state, stateSet, stats, {
+        liveBytes: () => this.#stateStore.liveBytes,
+        onRoom: () => this.#stateLane.roomIsBack(),
+      }),
       set: stateSet,
       disk: disk.name,
       random,
@@ -248,7 +254,12 @@ export class LocalEngine implements Engine {
     this.#report();
   }
 
-  #newLog(prefix: string, set: SegmentSet, stats: LocalStats, onRoom: () => void): SegmentedLog {
+  #newLog(
+    prefix: string,
+    set: SegmentSet,
+    stats: LocalStats,
+    owner: Pick<SegmentedLogOptions, 'liveBytes' | 'onRoom'>,
+  ): SegmentedLog {
     return new SegmentedLog({
       disk: this.#data.disk,
       random: this.#random,
@@ -257,8 +268,8 @@ export class LocalEngine implements Engine {
       prefix,
       segmentBytes: this.#limits.segmentBytes,
       set,
+      ...owner,
       pause: () => this.#journal.pause(),
-      onRoom,
       onError: error => this.#fail(error),
     });
   }

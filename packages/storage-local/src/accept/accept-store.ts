@@ -91,7 +91,7 @@ export class AcceptStore {
       set,
       reader: this.reader,
       segmentBytes,
-      liveBytes: () => stats.entryBytes + stats.entries * MOVED_BYTES + this.marks.bytes,
+      liveBytes: () => this.liveBytes,
       collect: (record, bodyAddress, items) => this.#collect(record, bodyAddress, items),
       move: items => {
         const moved = this.mover.move(items);
@@ -102,6 +102,12 @@ export class AcceptStore {
     });
     this.#disk = disk;
     this.#stats = stats;
+  }
+
+  /** Bytes that the live entries and marks would take if they were written anew. */
+  get liveBytes(): number {
+    const { entryBytes, entries } = this.#stats;
+    return entryBytes + entries * MOVED_BYTES + this.marks.bytes;
   }
 
   /** Registers the segments of earlier runs for `load` to read. */

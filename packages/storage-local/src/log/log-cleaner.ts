@@ -32,8 +32,12 @@ export interface LogCleanerOptions<Item> {
 export class LogCleaner<Item> {
   readonly #options: LogCleanerOptions<Item>;
   #running: Promise<void> | null = null;
-  /** The segment that was last tried on a full disk. It is read again when half its items are gone. */
-  #tried: { readonly segment: Segment; readonly live: number } | null = null;
+  /**
+   * The segment that was last tried on a full disk. It is read again when half its items are gone, or
+   * when there is twice the room.
+   */
+  #tried: { readonly segment: Segment; readonly live: number; readonly roomBytes: number } | null =
+    null;
 
   constructor(options: LogCleanerOptions<Item>) {
     this.#options = options;
@@ -54,9 +58,11 @@ export class LogCleaner<Item> {
     const { set } = this.#options;
     if (this.#running !== null || set.segments.length < 2) return;
     const { oldest } = set;
-    const isTried = this.#tried?.segment === oldest && oldest.live > this.#tried.live / 2;
+    const tried = this.#tried;
+    const isTried =
+      tried?.segment === oldest && oldest.live > tried.live / 2 && roomBytes <= 2 * tried.roomBytes;
     if (oldest.live === 0 || isTried) return;
-    this.#tried = { segment: oldest, live: oldest.live };
+    this.#tried = { segment: oldest, live: oldest.live, roomBytes };
     this.#start(this.#clean(oldest, Math.min(MOVE_BYTES_MAX - 1, roomBytes / 4)));
   }
 

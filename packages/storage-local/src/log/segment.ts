@@ -24,7 +24,8 @@ export class Segment implements SegmentPlace {
   readonly base: number;
   readonly sequence: number;
   readonly salt: number;
-  readonly size: number;
+  /** File size in bytes. A full disk may take the unused end back. */
+  size: number;
   /** End offset of the written bytes. */
   end: number;
   /** End offset of the synced bytes. */

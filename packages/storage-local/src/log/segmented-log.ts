@@ -42,6 +42,8 @@ export interface SegmentedLogOptions {
   readonly segmentBytes: number;
   /** The log's segments. Holds those of earlier runs by the time the log opens. */
   readonly set: SegmentSet;
+  /** Total size of the log's live items, in bytes. */
+  readonly liveBytes: () => number;
   /** Waits before retrying a write that failed on a full disk. */
   readonly pause: () => Promise<void>;
   /** Called when a full disk has free space again. */
@@ -70,6 +72,10 @@ export class SegmentedLog {
   /** This run has begun a segment. Segments of earlier runs are never appended to. */
   #hasBegun = false;
   #number = 0;
+  /** Size of the segment that the last record without room has asked for; 0 after a new segment. */
+  #neededBytes = 0;
+  /** The offset in the current segment up to which room is promised to a record. */
+  #reservedEnd = 0;
 
   constructor(options: SegmentedLogOptions) {
     this.#options = options;
@@ -129,13 +135,13 @@ export class SegmentedLog {
    */
   async reserve(bodyBytes: number, adding: boolean, sequence: number): Promise<boolean> {
     const bytes = RECORD_HEADER_BYTES + bodyBytes;
-    if (this.#spare !== null && bytes <= this.#left(false)) return true;
-    if (bytes <= this.#left(adding)) {
-      this.#prepareAhead();
-      return true;
+    if (bytes <= this.#left(adding && this.#spare === null)) this.#prepareAhead();
+    else {
+      this.#neededBytes = SEGMENT_HEADER_BYTES + bytes;
+      if (!(await this.#prepare(this.#neededBytes))) return false;
+      await this.#rotate(sequence);
     }
-    if (!(await this.#prepare(SEGMENT_HEADER_BYTES + bytes))) return false;
-    await this.#rotate(sequence);
+    this.#reservedEnd = this.current.end + bytes;
     return true;
   }
 
@@ -244,7 +250,9 @@ export class SegmentedLog {
   async #prepare(bytes: number): Promise<boolean> {
     while (this.#preparing !== null) await this.#preparing;
     if (this.#spare !== null && this.#spare.size >= bytes) return true;
-    this.#preparing = this.#fill(Math.max(bytes, this.#options.segmentBytes));
+    this.#preparing = this.#fill(Math.max(bytes, this.#options.segmentBytes)).then(
+      filled => filled || this.#fillSmaller(),
+    );
     try {
       const filled = await this.#preparing;
       const lacked = this.#lacksRoom;
@@ -255,6 +263,36 @@ export class SegmentedLog {
     } finally {
       this.#preparing = null;
     }
+  }
+
+  /**
+   * Tries a smaller segment for a log that has run out of room, but holds little. The current segment
+   * can be deleted only when it has a successor, so the log would otherwise stay full after it is emptied.
+   */
+  async #fillSmaller(): Promise<boolean> {
+    const { segmentBytes, liveBytes } = this.#options;
+    if (this.#neededBytes === 0 || liveBytes() >= segmentBytes / 2) return false;
+    let isFilled = await this.#fill(Math.max(this.#neededBytes, Math.ceil(segmentBytes / RESERVE)));
+    if (!this.#hasBegun) return isFilled;
+    const { size, end } = this.current;
+    if (!isFilled && liveBytes() < end / RESERVE) {
+      // The disk may have no free byte, so a part of the reserve pays for the new segment.
+      const quarter = Math.ceil(size / RESERVE / 4);
+      await this.#shrink(quarter);
+      for (const bytes of [2 * quarter, quarter])
+        isFilled ||= await this.#fill(Math.max(this.#neededBytes, bytes));
+    }
+    if (isFilled) await this.#shrink(0);
+    return isFilled;
+  }
+
+  /** Gives the unused end of the current segment back to the disk, except for `keptBytes`. */
+  async #shrink(keptBytes: number): Promise<void> {
+    const { current } = this;
+    const size = Math.max(current.end + keptBytes, this.#reservedEnd);
+    if (size >= current.size) return;
+    current.size = size;
+    await current.file.truncate(size);
   }
 
   async #fill(size: number): Promise<boolean> {
@@ -316,6 +354,8 @@ export class SegmentedLog {
     this.#set.segments.push(new Segment(place, SEGMENT_HEADER_BYTES));
     this.#options.stats.segments += 1;
     this.#hasBegun = true;
+    this.#neededBytes = 0;
+    this.#reservedEnd = 0;
     this.#spare = null;
     this.#prepareAhead();
   }

@@ -95,7 +95,7 @@ export class StateStore {
       set,
       reader: this.reader,
       segmentBytes: limits.segmentBytes,
-      liveBytes: () => this.#tables.reduce((sum, { bytes }) => sum + bytes, 0),
+      liveBytes: () => this.liveBytes,
       collect: (record, bodyAddress, items) => this.#collect(record, bodyAddress, items),
       move: items => {
         const moved = this.mover.move(items);
@@ -104,6 +104,11 @@ export class StateStore {
       },
       onError,
     });
+  }
+
+  /** Bytes of the current values of all tables. */
+  get liveBytes(): number {
+    return this.#tables.reduce((sum, { bytes }) => sum + bytes, 0);
   }
 
   /** Applies a record of an earlier run to the tables. */
