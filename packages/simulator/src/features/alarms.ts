@@ -20,6 +20,10 @@ export async function expectAlarm(world: World, expected: RegExp): Promise<void>
 export function alarms({ world }: { readonly world: World }): Feature {
   return {
     async finish() {
+      // The other features have ended their workers, and may have published since.
+      const { queues } = world.first!.server.broker;
+      for (const { name, workers } of queues.list())
+        if (workers === 0) await world.run(queues.purge(name));
       await world.clock.advanceUntil(() => textsOf(world).length === 0, lastsMs);
       for (const text of textsOf(world)) world.fail(`an alarm does not end: ${text}`);
     },

@@ -61,7 +61,9 @@ export class Rights implements Feature {
       },
       authorizeReceive: client => {
         if (!isConsumer(client.clientId)) return others.authorizeReceive?.(client) ?? null;
-        return plant.denied === 'receive' ? topic => !topic.includes('/south/') : null;
+        if (plant.denied !== 'receive') return null;
+        // A session keeps this filter while its client is offline, and nothing renews it then.
+        return topic => !topic.includes('/south/') || plant.denied !== 'receive';
       },
     };
   }
