@@ -127,6 +127,10 @@ export class HomeRouting implements OtherHomes {
     return this.#barriers.filtersKnown();
   }
 
+  messagesArrived(): Promise<unknown> {
+    return this.#barriers.messagesArrived();
+  }
+
   searchRetained(filter: string, onProgress: () => void): RemoteWalk | null {
     if (isLocalTopic(filter)) return null;
     const open = (): RemoteWalk => this.#searches.open(filter, onProgress);

@@ -160,9 +160,10 @@ export const causes: Readonly<Record<RefusalCause, CauseInfo>> = {
     advice: 'Subscribe to less, use a shared subscription, or raise limits.outboundBytesMax.',
   },
   queue_full: {
-    reason: 'The queue of a subscriber is full.',
+    reason: 'The queue of a subscriber, a work queue or a flow is full.',
     advice:
-      'Reconnect the subscriber, end its session, or raise queueMessagesMax and queueBytesMax.',
+      'Reconnect the subscriber, end its session, or raise queueMessagesMax and queueBytesMax. ' +
+      'For a work queue or a flow, see "godwit ctl alarms".',
   },
   no_member: {
     reason: 'No member of the shared subscription could take the message.',

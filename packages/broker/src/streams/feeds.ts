@@ -2,6 +2,7 @@
 import { parseTopicFilter, type UserProperty } from '@godwit/protocol';
 import type { Random } from '@godwit/runtime';
 import type { Durability } from '../durable/durability.ts';
+import type { OtherHomes } from '../routing/other-homes.ts';
 import { isFeedTopic } from '../routing/reserved-topic.ts';
 import type { Router } from '../routing/router.ts';
 import type { Subscription } from '../routing/subscription.ts';
@@ -25,6 +26,7 @@ export interface FeedsContext {
   readonly random: Random;
   readonly router: Router;
   readonly durability: Durability | null;
+  readonly homes: OtherHomes | null;
 }
 
 /** One filter of a SUBSCRIBE that names a stream or a work queue. */
@@ -214,8 +216,11 @@ export class Feeds implements FeedSource<Session>, StreamFeedHost, QueueFeedHost
       filter,
       permissionFilters: [head, topics],
       prepare: async () => {
+        const needsEnd = (wish.until ?? wish.lastValues) !== undefined;
+        // Another home acknowledges a message before the stream has it.
+        if (needsEnd) await this.#context.homes?.messagesArrived();
         const { end, ...position } = await locate(this.#port, name, wish, clock.calendarMs());
-        if (end === undefined && (wish.until ?? wish.lastValues) !== undefined) {
+        if (end === undefined && needsEnd) {
           request.refusal = 'the end of the stream cannot be found now; try again';
           return false;
         }

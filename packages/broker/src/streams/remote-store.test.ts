@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import type { UserProperty } from '@godwit/protocol';
 import { answer, asked, fedAt } from '../testing/feed-clients.ts';
 import { numbers, published, textsAt } from '../testing/mesh-clients.ts';
 import { meshWorld } from '../testing/mesh-world.ts';
@@ -35,6 +36,28 @@ test('readers on all homes see one order, also through a crash of the stream sto
     [await textsAt(readers[0]), await textsAt(late)],
     [['meanwhile'], ['meanwhile']],
   );
+});
+
+test('the end "now" includes what another home has acknowledged', async () => {
+  for (const [writerHome, readerHome] of ['11', '12', '10']) {
+    const world = await meshWorld(['0', '1', '2'], { broker });
+    const writer = await world.connected(world.keyOn(writerHome, 'w'));
+    const reader = await world.connected(world.keyOn(readerHome, 'r'));
+    const first = world.engines.get('0')!;
+    first.isAutomatic = false;
+    assert.equal(await published(writer, 'site/a', 'acknowledged'), 0);
+    world.clock.after(50, () => {
+      first.isAutomatic = true;
+      first.sync();
+    });
+    const properties: UserProperty[] = [
+      ['stream-last-values', 'now'],
+      ['stream-until', 'now'],
+    ];
+    assert.equal(await asked(reader, '$stream/readings', { properties }), 1);
+    await world.clock.advance(100);
+    assert.equal((await textsAt(reader))[0], 'acknowledged');
+  }
 });
 
 test('the jobs of a lost home return, and a success outlasts a crash of the stream store', async () => {

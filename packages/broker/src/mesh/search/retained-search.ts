@@ -83,7 +83,7 @@ class Search implements RemoteWalk {
     this.#all = all;
     this.#filter = filter;
     this.#onProgress = onProgress;
-    void all.barriers.retainedArrived().then(() => {
+    void all.barriers.messagesArrived().then(() => {
       this.#sources = new Map();
       this.#wake();
     });

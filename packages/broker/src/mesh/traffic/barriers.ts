@@ -50,10 +50,10 @@ export class Barriers {
   });
 
   /**
-   * Resolves when the retained messages that were routed without this home's newest filters have
-   * reached their homes. It does not wait long for a slow home.
+   * Resolves when the messages that any home has routed so far have reached their homes. It does
+   * not wait long for a slow home.
    */
-  readonly retainedArrived: () => Promise<unknown> = this.#oncePerTurn(() => {
+  readonly messagesArrived: () => Promise<unknown> = this.#oncePerTurn(() => {
     const timeoutMs = this.#table.settings.leaseMs / 3;
     const asked = this.#known().map(({ name }) =>
       this.#requests.ask(name, '$flush', noBytes, timeoutMs),
