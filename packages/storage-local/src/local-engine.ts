@@ -25,7 +25,7 @@ import { completeLimits, type LocalLimits } from './local-limits.ts';
 import { LocalStats } from './local-stats.ts';
 import { LogName, listLogs, openSegments, readSegments } from './log/segment-files.ts';
 import { SegmentSet } from './log/segment-set.ts';
-import { SegmentedLog, type SegmentedLogOptions } from './log/segmented-log.ts';
+import { SegmentedLog } from './log/segmented-log.ts';
 import type { HeldValues } from './state/held-values.ts';
 import { LocalTable } from './state/local-table.ts';
 import { StateLane } from './state/state-lane.ts';
@@ -121,10 +121,7 @@ export class LocalEngine implements Engine {
       disk,
       journal,
       stats,
-      log: this.#newLog(LogName.accept, acceptSet, stats, {
-        liveBytes: () => this.#acceptStore.liveBytes,
-        onRoom: () => this.#acceptLog.lane.roomIsBack(),
-      }),
+      log: this.#newLog(LogName.accept, acceptSet, stats),
       set: acceptSet,
       cacheBytesMax,
       segmentBytes,
@@ -139,10 +136,7 @@ export class LocalEngine implements Engine {
       journal,
       stats,
       limits: this.#limits,
-      log: this.#newLog(LogName.state, stateSet, stats, {
-        liveBytes: () => this.#stateStore.liveBytes,
-        onRoom: () => this.#stateLane.roomIsBack(),
-      }),
+      log: this.#newLog(LogName.state, stateSet, stats),
       set: stateSet,
       disk: disk.name,
       random,
@@ -254,12 +248,8 @@ export class LocalEngine implements Engine {
     this.#report();
   }
 
-  #newLog(
-    prefix: string,
-    set: SegmentSet,
-    stats: LocalStats,
-    owner: Pick<SegmentedLogOptions, 'liveBytes' | 'onRoom'>,
-  ): SegmentedLog {
+  #newLog(prefix: string, set: SegmentSet, stats: LocalStats): SegmentedLog {
+    const isAccept = prefix === LogName.accept;
     return new SegmentedLog({
       disk: this.#data.disk,
       random: this.#random,
@@ -268,7 +258,8 @@ export class LocalEngine implements Engine {
       prefix,
       segmentBytes: this.#limits.segmentBytes,
       set,
-      ...owner,
+      liveBytes: () => (isAccept ? this.#acceptStore : this.#stateStore).liveBytes,
+      onRoom: () => (isAccept ? this.#acceptLog.lane : this.#stateLane).roomIsBack(),
       pause: () => this.#journal.pause(),
       onError: error => this.#fail(error),
     });
