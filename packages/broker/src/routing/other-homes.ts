@@ -62,7 +62,7 @@ export interface OtherHomes {
   afterKept(topic: string, call: () => void): void;
   /** Resolves when all homes keep messages for this home's present subscriptions. */
   filtersKnown(): Promise<unknown>;
-  /** Resolves when the messages that any home has routed so far have arrived, or after a second. */
+  /** Resolves when the messages that any home has routed so far have arrived, or after a short time. */
   messagesArrived(): Promise<unknown>;
   /** Null if only this home can have matching messages. */
   searchRetained(filter: string, onProgress: () => void): RemoteWalk | null;

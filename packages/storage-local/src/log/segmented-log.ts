@@ -292,7 +292,10 @@ export class SegmentedLog {
     const size = Math.max(current.end + keptBytes, this.#reservedEnd);
     if (size >= current.size) return;
     current.size = size;
-    await current.file.truncate(size);
+    await current.file.truncate(size).catch(error => {
+      // Some file systems need free space even to shorten a file.
+      if (!saysFull(error)) throw error;
+    });
   }
 
   async #fill(size: number): Promise<boolean> {
