@@ -120,7 +120,7 @@ export class Broker {
         onGained: () => {
           this.#delayed.start();
           context.presence?.onGained();
-          if (this.clientLimits.length > 0) this.#clients.limitOffline();
+          this.#limitOffline();
         },
       });
     this.mesh = home;
@@ -150,13 +150,21 @@ export class Broker {
    * no start. Rejects with `EngineError`.
    */
   start(): Promise<void> {
-    const started = this.#lifecycle.start(will => this.#publisher.publishWill(will));
+    const started = this.#lifecycle.start(
+      will => this.#publisher.publishWill(will),
+      // Wills and other homes' messages reach the stored sessions before the start has ended.
+      () => this.#limitOffline(),
+    );
     // The caller handles a failure.
     started.then(
       () => this.#onStarted(),
       () => {},
     );
     return started;
+  }
+
+  #limitOffline(): void {
+    if (this.clientLimits.length > 0) this.#clients.limitOffline();
   }
 
   #onStarted(): void {
@@ -280,8 +288,8 @@ export class Broker {
   }
 
   /**
-   * Replaces the limits of single clients, users and groups, with immediate effect. Call it after
-   * {@link start} to cover stored sessions. A client's groups are the array `identity.groups`.
+   * Replaces the limits of single clients, users and groups, with immediate effect. Call it before
+   * {@link start}, which may already publish to stored sessions. A client's groups are the array `identity.groups`.
    * @throws RangeError for an invalid rule; nothing changes then
    */
   setClientLimits(rules: readonly ClientLimitRule[]): void {

@@ -87,4 +87,6 @@ export const failedOnce: readonly FailedOnce[] = [
   },
   // A home copied a user before the rule set of its group, and withdrew a subscription in between.
   { seed: 194, steps: 200, homes: 3, switches: [...allBut('mount-points'), 'stored-rights'] },
+  // Another home's message came before a client's own limits were in force, and emptied its queue.
+  { seed: 3951, steps: 200, homes: 3, switches: [...allBut('changes'), 'stored-rights'] },
 ];

@@ -62,13 +62,13 @@ export class Lifecycle {
   }
 
   /** Loads the stored data. Rejects with `EngineError`. */
-  async start(publishWill: (will: PendingWill) => void): Promise<void> {
+  async start(publishWill: (will: PendingWill) => void, onRestored: () => void): Promise<void> {
     const { durability } = this.#context;
     const home = this.#home;
     if (durability !== null)
       await durability.start(
         publishWill,
-        () => this.#restore(),
+        () => this.#restore().then(onRestored),
         () => home?.start(),
       );
     else if (home !== undefined) await home.restore().then(() => home.start());

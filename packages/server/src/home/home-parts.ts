@@ -89,7 +89,7 @@ function streams({ broker, storage }: Home): Part {
 
 function clientLimits({ broker }: Home): Part {
   return {
-    from: 'recovered',
+    from: 'opened',
     apply({ before, after, isReload }) {
       const wanted =
         before === null || isReload
