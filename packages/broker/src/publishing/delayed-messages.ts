@@ -96,8 +96,12 @@ export class DelayedMessages {
     const nowMs = this.#context.clock.wallMs();
     const second = Math.ceil(nowMs / 1000) + delaySeconds;
     const nextKey = (): string => {
-      this.#lastId = Math.max(this.#lastId + 1, Math.floor(nowMs) * 1000);
-      return `${delayedPrefix}${second}/${`${this.#lastId}`.padStart(16, '0')}`;
+      for (;;) {
+        this.#lastId = Math.max(this.#lastId + 1, Math.floor(nowMs) * 1000);
+        const key = `${delayedPrefix}${second}/${`${this.#lastId}`.padStart(16, '0')}`;
+        // An earlier run may have used the same time, because a crash can set steady time back.
+        if (!this.#context.retained.get(key)) return key;
+      }
     };
     this.#seconds.set(second, second);
     this.#schedule();
