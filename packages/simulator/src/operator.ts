@@ -51,6 +51,7 @@ export class Operator {
     const disk = world.newDisk();
     await world.run(exportAndImport(machine.disk, disk, world.clock, this.#random));
     machine.useDisk(disk);
+    world.model.ledger.imports += 1;
   }
 
   async #restart(machine: Machine): Promise<void> {

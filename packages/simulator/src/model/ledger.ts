@@ -13,6 +13,8 @@ export class Ledger {
   crashes: number;
   /** How often a message may have gone from one member of a shared subscription to another. */
   reassignments: number;
+  /** How often the data was imported. An import repeats an unfinished feed of retained messages. */
+  imports = 0;
   readonly retained: RetainedBook;
   readonly published: Map<string, Published>;
   readonly transit: Transit;

@@ -153,7 +153,8 @@ export class OutboundCheck {
     if (lives === 0 && (feeds.length === 0 || !retain)) this.#fail(packet, 'not subscribed');
     if (message.isOff) this.#fail(packet, 'a will that is off');
     const copies = qos === 2 ? message.origins.size : message.copies;
-    const allowed = lives * copies + feeds.length + (shares > 0 ? ledger.reassignments : 0);
+    const fed = feeds.length * (1 + ledger.imports);
+    const allowed = lives * copies + fed + (shares > 0 ? ledger.reassignments : 0);
     if (count > allowed) this.#fail(packet, `sent ${count} times, ${allowed} allowed`);
     if (isFirst && !packet.dup) this.#inTime(packet, message, heldMs);
     if (retain || feeds.length > 0) return;
