@@ -118,9 +118,9 @@ export const causes: Readonly<Record<RefusalCause, CauseInfo>> = {
     codes: [ReasonCode.topicNameInvalid, ReasonCode.topicFilterInvalid],
   },
   stream: {
-    reason: 'The stream or queue is unknown, or its start or filter is wrong.',
+    reason: 'The stream or queue is unknown, its start or filter is wrong, or it refuses QoS 0.',
     advice:
-      'See godwit ctl streams and queues. A start is earliest, -2h or offset:N. A queue must lie below the mount point.',
+      'See godwit ctl streams and queues. A start is earliest, -2h or offset:N. A queue must lie below the mount point, and a worker should use QoS 1.',
   },
   packet_size: {
     reason: 'The packet is too large.',
