@@ -10,6 +10,8 @@ import type { HomeNetwork } from './home-network.ts';
 export const firstHome = 0;
 
 const timeoutMs = 5_000;
+/** A home that has never answered counts as starting for this long after the first call. */
+const startMs = 30_000;
 
 export class NoAnswer extends Problem {
   constructor(home: number) {
@@ -53,6 +55,8 @@ export class HomeCalls {
   readonly #handlers = new Map<string, (input: never) => unknown>([['ping', () => null]]);
   /** The monotonic time of each home's last answer. */
   readonly #answeredMs = new Map<number, number>();
+  /** The monotonic time of the first call to each home. */
+  readonly #firstCallMs = new Map<number, number>();
   readonly #silent = new Set<number>();
   /** Silent homes with a ping in flight. */
   readonly #pinged = new Set<number>();
@@ -99,6 +103,11 @@ export class HomeCalls {
     return (await Promise.all(answers)).flat();
   }
 
+  mayBeStarting(home: number): boolean {
+    if (this.#answeredMs.has(home)) return false;
+    return this.#clock.monotonicMs() < (this.#firstCallMs.get(home) ?? 0) + startMs;
+  }
+
   async #ping(home: number): Promise<void> {
     if (this.#pinged.has(home)) return;
     this.#pinged.add(home);
@@ -108,6 +117,7 @@ export class HomeCalls {
 
   async #send(home: number, name: string, input: unknown): Promise<Outcome> {
     const sentMs = this.#clock.monotonicMs();
+    if (!this.#firstCallMs.has(home)) this.#firstCallMs.set(home, sentMs);
     try {
       const answer = await this.network.ask(home, encode([name, input]), timeoutMs);
       this.#answeredMs.set(home, this.#clock.monotonicMs());

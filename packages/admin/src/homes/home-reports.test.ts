@@ -2,26 +2,32 @@ import { deepEqual } from 'node:assert/strict';
 import { test } from 'node:test';
 import { VirtualClock } from '@godwit/testkit';
 import type { HomeAdmin } from './home-admin.ts';
+import { HomeCalls } from './home-calls.ts';
+import type { HomeNetwork } from './home-network.ts';
 import { HomeReports } from './home-reports.ts';
 
-test('a home that has never answered raises an alarm only after 30 s', async () => {
+test('a silent home raises an alarm at once, or after 30 s if it has never answered', async () => {
   const clock = new VirtualClock();
-  const answering = new Set([0]);
-  const reports = new HomeReports({
-    system: { clock },
-    calls: { network: { homes: () => [0, 1, 2] } },
-    reportAt: (home: number) =>
-      answering.has(home) ? Promise.resolve({ alarms: [] }) : Promise.reject(new Error('silent')),
-  } as unknown as HomeAdmin);
+  let isFirstCall = true;
+  const network = {
+    self: 0,
+    homes: () => [0, 1, 2],
+    serve() {},
+    ask: () =>
+      isFirstCall ? Promise.resolve(Buffer.from('{}')) : Promise.reject(new Error('down')),
+  };
+  const calls = new HomeCalls(network as unknown as HomeNetwork, clock);
+  const reportAt = calls.define('report', () => ({ alarms: [] }));
+  await reportAt(1, null);
+  isFirstCall = false;
+  const reports = new HomeReports({ system: { clock }, calls, reportAt } as unknown as HomeAdmin);
   const alarmed = async () => {
     await reports.list();
     return reports.alarms().map(({ home }) => home);
   };
-  deepEqual(await alarmed(), []);
+  deepEqual(await alarmed(), [1]);
   await clock.advance(29_000);
-  deepEqual(await alarmed(), []);
+  deepEqual(await alarmed(), [1]);
   await clock.advance(1000);
   deepEqual(await alarmed(), [1, 2]);
-  answering.add(1);
-  deepEqual(await alarmed(), [2]);
 });

@@ -9,8 +9,6 @@ import { firstHome } from './home-calls.ts';
 
 /** How long a sample waits for the reports. A later report goes into the next sample. */
 const waitMs = 800;
-/** A home that has not answered yet may be starting, so its alarm waits for this long. */
-const startMs = 30_000;
 /** The first home raises these alarms on behalf of all homes. */
 const commonAlarms = ['cluster', 'flow', 'drain', 'certificate', 'file'];
 
@@ -22,8 +20,6 @@ export class HomeReports {
   readonly #unmerged = new Map<number, Sample>();
   readonly #requests = new Map<number, Promise<void>>();
   readonly #times = new AlarmTimes();
-  /** The monotonic time until which each home counts as starting; 0 once it has answered. */
-  readonly #startsUntilMs = new Map<number, number>();
 
   constructor(admin: HomeAdmin) {
     this.#admin = admin;
@@ -32,11 +28,7 @@ export class HomeReports {
   /** One sample for all homes. Numbers are sums; percentiles are those of the slowest home. */
   async sample(hasTotals: boolean): Promise<Sample> {
     const homes = this.#homes;
-    for (const home of this.#latest.keys()) {
-      if (homes.includes(home)) continue;
-      this.#latest.delete(home);
-      this.#startsUntilMs.delete(home);
-    }
+    for (const home of this.#latest.keys()) if (!homes.includes(home)) this.#latest.delete(home);
     const waited = Promise.withResolvers<void>();
     const timer = this.#admin.system.clock.after(waitMs, waited.resolve);
     const requests = this.#ask(
@@ -71,13 +63,11 @@ export class HomeReports {
 
   /** The alarms of all homes, as of their last reports. */
   alarms(): Alarm[] {
-    const { clock } = this.#admin.system;
     const common =
       this.#latest.get(firstHome)?.alarms.filter(one => commonAlarms.includes(one.name)) ?? [];
     const own = this.#homes.flatMap((home): Alarm[] => {
       const report = this.#latest.get(home);
-      if (report === null) {
-        if (clock.monotonicMs() < this.#startsUntilMs.get(home)!) return [];
+      if (report === null && !this.#admin.calls.mayBeStarting(home)) {
         const message = `home ${home} does not answer; lists and totals are incomplete`;
         return [{ name: 'home', severity: 'critical', message, home }];
       }
@@ -86,7 +76,7 @@ export class HomeReports {
         .map(alarm => ({ ...alarm, message: `home ${home}: ${alarm.message}`, home }));
     });
     const all = [...own, ...common].map(withNextStep);
-    return this.#times.stamp(all, clock.wallMs());
+    return this.#times.stamp(all, this.#admin.system.clock.wallMs());
   }
 
   get #homes(): readonly number[] {
@@ -94,15 +84,12 @@ export class HomeReports {
   }
 
   async #ask(homes: readonly number[], hasTotals: boolean): Promise<void> {
-    const { clock } = this.#admin.system;
     const request = { hasTotals, alarms: this.alarms() };
     const ask = async (home: number): Promise<void> => {
       const report = await this.#admin.reportAt(home, request).catch(() => null);
       this.#requests.delete(home);
       this.#latest.set(home, report);
       if (report !== null) this.#unmerged.set(home, report.sample);
-      const untilMs = this.#startsUntilMs.get(home) ?? clock.monotonicMs() + startMs;
-      this.#startsUntilMs.set(home, report === null ? untilMs : 0);
     };
     for (const home of homes) if (!this.#requests.has(home)) this.#requests.set(home, ask(home));
     await Promise.all(homes.map(home => this.#requests.get(home)!));
