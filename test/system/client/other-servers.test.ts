@@ -21,6 +21,8 @@ const require = createRequire(join(shell.folder, 'package.json'));
 const mqtt: typeof MqttJs = require('@godwit/client/mqttjs');
 const native: typeof Native = require('@godwit/client/node');
 
+/** A test that hangs must not use up the time of its suite, which includes installing the server. */
+const brief = { timeout: 60_000 };
 const numbers = Array.from({ length: 200 }, (_, at) => `${at}`);
 const sorted = (texts: readonly string[]): string[] =>
   texts.toSorted((a, b) => Number(a) - Number(b));
@@ -34,6 +36,9 @@ async function watched(url: string, options: MqttJs.IClientOptions) {
   client
     .on('error', ({ message }) => troubles.push(message))
     .on('offline', () => troubles.push('offline'));
+  // Moquette sends CONNACK before it counts a client as connected, and closes the connection if a
+  // SUBSCRIBE comes in between. Its PUBACK always comes after that moment.
+  await client.publishAsync('ready', '', { qos: 1 });
   return { client, payloads, troubles, [Symbol.asyncDispose]: () => client.endAsync(true) };
 }
 
@@ -49,7 +54,7 @@ for (const { name, versions, qosMax = 2, start } of otherServers) {
 
     for (const protocolVersion of versions) {
       for (const qos of ([0, 1, 2] as const).filter(each => each <= qosMax)) {
-        test(`a burst of QoS ${qos} arrives once, version ${protocolVersion}`, async () => {
+        test(`a burst of QoS ${qos} arrives once, version ${protocolVersion}`, brief, async () => {
           await using reader = await watched(url, { protocolVersion });
           await using writer = await watched(url, { protocolVersion });
           const topic = `burst/${protocolVersion}/${qos}`;
@@ -61,7 +66,7 @@ for (const { name, versions, qosMax = 2, start } of otherServers) {
         });
       }
 
-      test(`a session is resumed by hand, version ${protocolVersion}`, async () => {
+      test(`a session is resumed by hand, version ${protocolVersion}`, brief, async () => {
         const properties = { sessionExpiryInterval: 600 };
         const clientId = `hand${protocolVersion}`;
         const options = { protocolVersion, clientId, clean: false, reconnectPeriod: 0, properties };
@@ -75,15 +80,19 @@ for (const { name, versions, qosMax = 2, start } of otherServers) {
         deepEqual(own.payloads, ['kept']);
       });
 
-      test(`the native client gets a retained message, version ${protocolVersion}`, async () => {
-        await using client = await native.connect(url, { protocolVersion });
-        const topic = `retained/${protocolVersion}`;
-        await client.publish(topic, 'on', { qos: qosMax, retain: true });
-        const messages = await client.subscribe([topic, 'other/+'], { qos: 2 });
-        const { value } = await messages[Symbol.asyncIterator]().next();
-        equal(value?.text(), 'on');
-        equal(client.stats.reconnects, 0);
-      });
+      test(
+        `the native client gets a retained message, version ${protocolVersion}`,
+        brief,
+        async () => {
+          await using client = await native.connect(url, { protocolVersion });
+          const topic = `retained/${protocolVersion}`;
+          await client.publish(topic, 'on', { qos: qosMax, retain: true });
+          const messages = await client.subscribe([topic, 'other/+'], { qos: 2 });
+          const { value } = await messages[Symbol.asyncIterator]().next();
+          equal(value?.text(), 'on');
+          equal(client.stats.reconnects, 0);
+        },
+      );
     }
   });
 }
