@@ -1,10 +1,11 @@
 /** Runs simulations and regression seeds, and checks that the models detect injected faults. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { mutants, simulate } from '@godwit/simulator';
+import { mutants } from '@godwit/simulator';
 import { failedOnce } from '../src/failed-once.ts';
 import { featureMutants } from '../src/mutants/feature-mutants.ts';
 import { plainFaults } from '../src/swarm.ts';
+import { SimulatorThread } from './simulator-thread.ts';
 
 const steps = 200;
 /** About a minute's worth. */
@@ -13,32 +14,37 @@ const seeds = 60;
 const seedsToFind = 100;
 
 test(`nothing is wrong with ${seeds} seeds`, async () => {
+  await using thread = new SimulatorThread();
   for (let seed = 1; seed <= seeds; seed += 1) {
-    const { faults } = await simulate({ seed, steps });
+    const faults = await thread.faultsOf({ seed, steps });
     assert.deepEqual(faults, [], `npm run simulate -- --seed ${seed}`);
   }
 });
 
 test('what failed once does not fail again', async () => {
+  await using thread = new SimulatorThread();
   for (const options of failedOnce) {
-    const { faults } = await simulate({ switches: plainFaults, ...options });
+    const faults = await thread.faultsOf({ switches: plainFaults, ...options });
     assert.deepEqual(faults, [], JSON.stringify(options));
   }
 });
 
-const plainMutants = Object.entries(mutants).map(
-  ([name, fault]) => [name, { fault, switches: plainFaults, finding: '' }] as const,
+const plainMutants = Object.keys(mutants).map(
+  name => [name, { switches: plainFaults, finding: '' }] as const,
 );
 
-for (const [name, { fault, switches, finding }] of [
-  ...plainMutants,
-  ...Object.entries(featureMutants),
-]) {
-  test(`the checks see it when ${name}`, async () => {
-    for (let seed = 1; seed <= seedsToFind; seed += 1) {
-      const { faults } = await simulate({ seed, steps, fault, switches });
-      if (faults.some(found => found.startsWith(finding))) return;
-    }
-    assert.fail(`not within ${seedsToFind} seeds`);
-  });
-}
+test('the checks see it when', async t => {
+  await using thread = new SimulatorThread();
+  for (const [mutant, { switches, finding }] of [
+    ...plainMutants,
+    ...Object.entries(featureMutants),
+  ]) {
+    await t.test(mutant, async () => {
+      for (let seed = 1; seed <= seedsToFind; seed += 1) {
+        const faults = await thread.faultsOf({ seed, steps, mutant, switches });
+        if (faults.some(found => found.startsWith(finding))) return;
+      }
+      assert.fail(`not within ${seedsToFind} seeds`);
+    });
+  }
+});
