@@ -25,7 +25,7 @@ test('the C code passes its tests under the sanitizers', { skip }, t => {
   const { status, stdout, stderr } = spawnSync(
     process.execPath,
     [
-      ...['--conditions=godwit-source', '--test', '--test-reporter=tap', '--test-concurrency=1'],
+      ...['--conditions=godwit-source', '--test', '--test-reporter=tap', '--test-concurrency=2'],
       ...['src/*.test.ts', 'integration/fuzz.test.ts', 'integration/{tls,web-socket}-*.test.ts'],
     ],
     {
