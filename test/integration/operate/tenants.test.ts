@@ -136,8 +136,8 @@ test('the operator sees why a stream or queue was refused', async () => {
   for (const filter of ['$queue/ab', '$stream/al', '$stream/all@2h']) {
     await rejects(ann.subscribeAsync(filter, { qos: 1 }), /filter invalid/i);
   }
-  await site.logged(/\$stream\/all@2h.*its start or filter is wrong/);
-  match(await site.ctl('refused'), /The stream or queue is unknown/);
+  await site.logged(/\$stream\/all@2h.*the start must be one of/);
+  match(await site.ctl('refused'), /The stream or queue is unknown.*there is no such queue/);
 });
 
 test('a client without one plain, verified value is refused', async () => {

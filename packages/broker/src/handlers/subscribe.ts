@@ -299,6 +299,8 @@ function subscribe(
       const { feed, filter } = requests[i];
       answers.reasonString ??= feed?.refusal;
       const cause = feed && code === ReasonCode.topicFilterInvalid ? 'stream' : causeOf(code);
+      if (cause === 'stream')
+        refusals.note(connection.client, { cause, topic: filter, detail: feed?.refusal ?? '' });
       refusals.add('subscribe', cause, connection.client, filter);
     }
     answers.reasonCodes.push(...final);

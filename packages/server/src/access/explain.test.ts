@@ -1,5 +1,5 @@
 /** `explain` and a real connection give the same answer, whatever the rules, the user and the request. */
-import { deepEqual, equal, ok } from 'node:assert/strict';
+import { deepEqual, equal, match, ok } from 'node:assert/strict';
 import { test } from 'node:test';
 import { PacketType } from '@godwit/protocol';
 import fc from 'fast-check';
@@ -185,4 +185,23 @@ test('the rights of a user name their sources', async () => {
       ['user', null, ['own/%c']],
     ],
   );
+});
+
+test('explain says that a queue refuses QoS 0', async () => {
+  const queue = '[[queues]]\nname = "q"\nfilter = "jobs/#"\nqos0Workers = "refuse"';
+  await using site = await AccessSite.start(`[acl]\nstore = true\n${queue}`);
+  await site.addUser('ada', { rules: [{ allow: ['subscribe'], topics: ['$queue/#', 'jobs/#'] }] });
+  const ask = (topic: string) =>
+    site.server.explain({
+      question: 'subscribe',
+      topic,
+      qos: 0,
+      retain: false,
+      client: {
+        ...{ clientId: 'ada', username: 'ada', protocolVersion: 5, remoteAddress: '127.0.0.1' },
+        ...{ remotePort: 0, password: undefined, cleanStart: true, userProperties: [] },
+      },
+    });
+  match((await ask('$queue/q')).why, /refuses workers with QoS 0/);
+  match((await ask('$queue/none')).why, /names no stream or queue/);
 });

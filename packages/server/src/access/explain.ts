@@ -115,11 +115,12 @@ async function explainSubscribe(request: Request): Promise<Explanation> {
     });
   const code = await decide(request.qos);
   if (code < 0x80) return { ...answers.at(-1)!, qosMax: (await decide(2)) as QoS };
-  const why =
-    answers.length === 0
-      ? 'no client can use this filter'
-      : 'it names no stream or queue that the client could read in this way';
-  return answers.find(({ isAllowed }) => !isAllowed) ?? refused(code, why);
+  if (answers.length === 0) return refused(code, 'no client can use this filter');
+  const denial = answers.find(({ isAllowed }) => !isAllowed);
+  if (denial !== undefined) return denial;
+  if (request.qos === 0 && (await decide(1)) < 0x80)
+    return refused(code, 'this queue refuses workers with QoS 0, and allows QoS 1');
+  return refused(code, 'it names no stream or queue that the client could read in this way');
 }
 
 /** Lists every right that a refused request still lacks. A stream or a work queue needs two. */

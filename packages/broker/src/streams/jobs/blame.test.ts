@@ -207,6 +207,20 @@ test('a queue reports workers with QoS 0, or refuses them', async () => {
   assert.equal(await asked(client, '$queue/jobs', { qos: 0 }), 0x8f);
 });
 
+for (const [filter, qos, detail] of [
+  ['$queue/jobs', 0, /refuses workers with QoS 0/],
+  ['$queue/job', 1, /no such queue/],
+  ['$queue/jobs/other', 1, /no filter but its own/],
+  ['$stream/jobs', 1, /no such stream/],
+  ['$share/group/$queue/jobs', 1, /cannot be shared/],
+] as const) {
+  test(`the operator sees the exact reason for refusing ${filter} at QoS ${qos}`, async () => {
+    const world = await start({ qos0Workers: 'refuse' }, []);
+    assert.equal(await asked(await world.connected(), filter, { qos }), 0x8f);
+    assert.match(world.broker.refusals.list()[0].detail, detail);
+  });
+}
+
 test('a queue reports jobs that have waited for a minute without a worker', async () => {
   const world = await start({}, []);
   await world.clock.advance(100_000);
