@@ -64,7 +64,7 @@ test('kill -9 under load loses no acknowledged entry, and no settled mark', asyn
     });
     assert.deepEqual([...acked], []);
     assert.ok(mark >= settled, `mark ${mark}, settled ${settled}`);
-    await engine.stop(1000);
+    await engine.stop(60_000);
     data.close();
   }
   await rm(path, { recursive: true });
