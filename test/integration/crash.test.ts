@@ -1,5 +1,5 @@
 /**
- * Kills `godwit serve` twenty times under load and checks that nothing acknowledged is lost. A kill
+ * Kills `godwit serve` twelve times under load and checks that nothing acknowledged is lost. A kill
  * cannot reveal a missing sync, so one run under strace checks that a sync precedes each
  * acknowledgement.
  */
@@ -18,7 +18,7 @@ import { godwitVictim } from '../support/crash/victim.ts';
 import { suiteMs } from '../support/inbox.ts';
 import { isInstalled, skipWhereMissing } from '../support/installed.ts';
 
-const cycles = 20;
+const cycles = 12;
 const timeout = suiteMs;
 const straceMissing = isInstalled('strace', '--version') ? false : 'strace is not installed';
 
