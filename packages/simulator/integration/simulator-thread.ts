@@ -8,15 +8,19 @@ import { featureMutants } from '../src/mutants/feature-mutants.ts';
 import { mutants } from '../src/mutants/mutants.ts';
 import { simulate } from '../src/simulate.ts';
 
-/** The options of a simulation. A fault is given by name, because a function cannot be sent. */
+/** The options of one simulation, as the test sends them to the simulator's thread. */
 type Run = Pick<Parameters<typeof simulate>[0], 'seed' | 'steps' | 'homes' | 'switches'> & {
+  /** The name of a fault to inject. The fault itself is code, which cannot go to another thread. */
   readonly mutant?: string;
 };
 
 export class SimulatorThread implements AsyncDisposable {
   readonly #worker = new Worker(import.meta.filename);
 
-  /** Runs one simulation at a time. @returns what its checks have found */
+  /**
+   * Runs one simulation. Wait for its result before you start the next.
+   * @returns the faults that the simulation's checks have found
+   */
   async faultsOf(run: Run): Promise<readonly string[]> {
     this.#worker.postMessage(run);
     const [faults] = await once(this.#worker, 'message');

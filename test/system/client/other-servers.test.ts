@@ -21,7 +21,7 @@ const require = createRequire(join(shell.folder, 'package.json'));
 const mqtt: typeof MqttJs = require('@godwit/client/mqttjs');
 const native: typeof Native = require('@godwit/client/node');
 
-/** A test that hangs must not use up the time of its suite, which includes installing the server. */
+/** The time limit of each test. A suite's own limit is ten minutes, because it installs a server. */
 const brief = { timeout: 60_000 };
 const numbers = Array.from({ length: 200 }, (_, at) => `${at}`);
 const sorted = (texts: readonly string[]): string[] =>
