@@ -6,13 +6,11 @@ import { text } from 'node:stream/consumers';
 import { test } from 'node:test';
 import { Broker } from '@godwit/broker';
 import { PacketType } from '@godwit/protocol';
-import { systemClock } from '@godwit/runtime';
 import { RawClient, VirtualClock } from '@godwit/testkit';
 import { memoryPair } from '@godwit/transport';
-import { connectTcp } from '@godwit/transport/node';
 import { readConfig } from './config/load-config.ts';
-import { Server } from './server.ts';
 import { callApi } from './testing/call-api.ts';
+import { ServerSite } from './testing/server-site.ts';
 
 test('a drain keeps to its rate, its share and its node', async () => {
   const clock = new VirtualClock();
@@ -41,17 +39,14 @@ test('a drain keeps to its rate, its share and its node', async () => {
 });
 
 test('a draining server redirects, is not ready, and admits clients after undrain', async t => {
+  const site = new ServerSite(t);
   const set = ['admin.port=0', 'log.level=silent'];
   const config = await readConfig({ set, firstListener: { port: 0 } });
-  const server = await Server.start(config, { write() {} });
-  t.after(() => server.close());
-  const address = { host: '127.0.0.1', port: Number(new URL(server.urls[0]).port) };
-  const open = async (version: 4 | 5 = 5): Promise<RawClient> =>
-    new RawClient(await connectTcp(address), { clock: systemClock, version });
-  const connect = async (version?: 4) => (await open(version)).connect({ clientId: 'new' });
+  const server = await site.startServer(config);
+  const connect = async (version?: 4) =>
+    (await site.dial(server, version)).connect({ clientId: 'new' });
   const ready = async (): Promise<string> => (await fetch(`${server.adminUrl}/readyz`)).text();
-  const client = await open();
-  await client.connect({ clientId: 'old' });
+  const client = await site.connectTo(server, { clientId: 'old' });
   for (const body of [{ rate: 0 }, { percent: 101 }, { serverReference: 'a\0' }]) {
     const [status, { detail }] = await callApi(server, 'PUT', '/drain', body);
     equal(status, 400);
@@ -68,7 +63,8 @@ test('a draining server redirects, is not ready, and admits clients after undrai
   equal((await connect(4)).reasonCode, 0x88);
   equal(await ready(), 'not ready: draining\n');
   // HAProxy asks without a Host header.
-  const check = createConnection(Number(new URL(server.adminUrl!).port), address.host);
+  const check = createConnection(Number(new URL(server.adminUrl!).port), '127.0.0.1');
+  site.defer(() => check.destroy());
   check.write('GET /readyz HTTP/1.0\r\n\r\n');
   match(await text(check), /^HTTP\/1.1 503 /);
   const items = [{ node: null, isDraining: true, clients: 0, pending: 0 }];

@@ -4,7 +4,8 @@ import { connect, type Socket } from 'node:net';
 import { suite, test } from 'node:test';
 import { type Config, defaultConfig, defaultListener } from './config/config.ts';
 import { isLoopback } from './loopback.ts';
-import { Server } from './server.ts';
+import type { Server } from './server.ts';
+import { ServerSite } from './testing/server-site.ts';
 
 const anyPort = { ...defaultListener, port: 0 };
 const quiet: Config = {
@@ -12,11 +13,11 @@ const quiet: Config = {
   listeners: [anyPort],
   log: { level: 'silent', format: 'json' },
 };
-const noStream = { write: (): void => {} };
 
-async function dial(server: Server, index = 0): Promise<Socket> {
+async function dial(site: ServerSite, server: Server, index = 0): Promise<Socket> {
   const { hostname, port } = new URL(server.urls[index]);
   const socket = connect(Number(port), hostname);
+  site.defer(() => socket.destroy());
   await once(socket, 'connect');
   return socket;
 }
@@ -25,10 +26,11 @@ async function dial(server: Server, index = 0): Promise<Socket> {
 const connectPacket = Buffer.from('100d00044d5154540502003c000000', 'hex');
 
 suite('Server', () => {
-  test('listens where it is told, serves MQTT, and tells clients when it stops', async () => {
-    const server = await Server.start({ ...quiet, listeners: [anyPort, anyPort] }, noStream);
+  test('listens where it is told, serves MQTT, and tells clients when it stops', async t => {
+    const site = new ServerSite(t);
+    const server = await site.startServer({ ...quiet, listeners: [anyPort, anyPort] });
     equal(server.urls.length, 2);
-    const socket = await dial(server, 1);
+    const socket = await dial(site, server, 1);
     const received: Buffer[] = [];
     socket.on('data', chunk => received.push(chunk));
     const closed = once(socket, 'close');
@@ -41,21 +43,22 @@ suite('Server', () => {
     deepEqual([...bytes.subarray(-3)], [0xe0, 1, 0x8b], 'DISCONNECT, server shutting down');
   });
 
-  test('says why it cannot listen, and leaves nothing open', async () => {
-    const first = await Server.start(quiet, noStream);
+  test('says why it cannot listen, and leaves nothing open', async t => {
+    const site = new ServerSite(t);
+    const first = await site.startServer(quiet);
     const port = Number(new URL(first.urls[0]).port);
     const listeners = [anyPort, { ...anyPort, port }];
     const message = `cannot listen on 127.0.0.1, port ${port}: another program listens there`;
-    await rejects(Server.start({ ...quiet, listeners }, noStream), { message });
-    await first.close();
+    await rejects(site.startServer({ ...quiet, listeners }), { message });
   });
 
-  test('logs connections at debug, and what a client did wrong', async () => {
-    const lines: string[] = [];
+  test('logs connections at debug, and what a client did wrong', async t => {
+    const site = new ServerSite(t);
+    const { lines } = site;
     const log = { level: 'debug', format: 'pretty' } as const;
-    const server = await Server.start({ ...quiet, log }, { write: line => lines.push(line) });
+    const server = await site.startServer({ ...quiet, log });
     await server.log.open();
-    const socket = await dial(server);
+    const socket = await dial(site, server);
     const closed = once(socket.resume(), 'close');
     socket.write(connectPacket);
     socket.write(Buffer.from('0000', 'hex'));
@@ -68,14 +71,15 @@ suite('Server', () => {
     match(text, /INFO {2}stopped\n/);
   });
 
-  test('warns when nobody can use a listener', async () => {
-    const lines: string[] = [];
+  test('warns when nobody can use a listener', async t => {
+    const site = new ServerSite(t);
+    const { lines } = site;
     const config: Config = {
       ...quiet,
       listeners: [{ ...anyPort, host: '0.0.0.0' }],
       log: defaultConfig.log,
     };
-    const server = await Server.start(config, { write: line => lines.push(line) });
+    const server = await site.startServer(config);
     await server.log.open();
     await server.close();
     match(

@@ -1,16 +1,12 @@
 /** Attributes of clients, from CONNECT and the API to rules, searches and the next start. */
 import { deepEqual, equal } from 'node:assert/strict';
-import { mkdtemp, rm, writeFile } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { PacketType, ReasonCode } from '@godwit/protocol';
-import { systemClock } from '@godwit/runtime';
-import { RawClient } from '@godwit/testkit';
-import { connectTcp } from '@godwit/transport/node';
-import { loadConfig } from '../config/load-config.ts';
-import { Server } from '../server.ts';
+import type { RawClient } from '@godwit/testkit';
+import type { Server } from '../server.ts';
 import { callApi, type Json } from '../testing/call-api.ts';
+import { ServerSite } from '../testing/server-site.ts';
 import { attributesOf } from './attributes-of.ts';
 
 const rules = `
@@ -41,17 +37,13 @@ name = "tier"
 from = "userProperty"
 `;
 
-async function connect(server: Server, username: string): Promise<RawClient> {
-  const { hostname: host, port } = new URL(server.urls[0]);
-  const stream = await connectTcp({ host, port: Number(port) });
-  const client = new RawClient(stream, { clock: systemClock });
+function connect(site: ServerSite, server: Server, username: string): Promise<RawClient> {
   const userProperties = [
     ['location', 'north'],
     ['tier', 'gold'],
   ] as const;
   const properties = { sessionExpiryInterval: 600, userProperties };
-  await client.connect({ clientId: 'c', username, cleanStart: false, properties });
-  return client;
+  return site.connectTo(server, { clientId: 'c', username, cleanStart: false, properties });
 }
 
 async function publish(client: RawClient, topic: string): Promise<number> {
@@ -61,14 +53,12 @@ async function publish(client: RawClient, topic: string): Promise<number> {
 }
 
 test('attributes decide, are searched, and last as long as the session', async t => {
-  const folder = await mkdtemp(join(tmpdir(), 'godwit-attributes-'));
-  t.after(() => rm(folder, { recursive: true }));
-  await writeFile(join(folder, 'acl.toml'), rules);
-  await writeFile(join(folder, 'godwit.toml'), configuration(folder));
-  const config = await loadConfig({ file: join(folder, 'godwit.toml') });
+  const site = new ServerSite(t);
+  site.write('acl.toml', rules);
+  const config = configuration(site.folder);
 
-  const first = await Server.start(config, { write: () => {} });
-  const client = await connect(first, 'ada');
+  const first = await site.startServer(config);
+  const client = await connect(site, first, 'ada');
   const refused = ReasonCode.notAuthorized;
   equal(await publish(client, 'gold/north'), refused, 'what a client says of itself opens nothing');
   const changes = { tier: 'gold', 'preferred.language': 'zh', site: 'south' };
@@ -84,13 +74,12 @@ test('attributes decide, are searched, and last as long as the session', async t
   equal(await found(first, 'attr.site=north'), 0);
   await first.close();
 
-  const second = await Server.start(config, { write: () => {} });
-  t.after(() => second.close());
+  const second = await site.startServer(config);
   equal(await found(second, 'attr.site=south'), 1);
   const question = { question: 'publish', topic: 'gold/south', clientId: 'c' };
   const [, answer] = await callApi(second, 'POST', '/explain', question);
   equal(answer.isAllowed, true, 'by what its session has, while it is away');
-  const again = await connect(second, 'ada');
+  const again = await connect(site, second, 'ada');
   equal(await publish(again, 'gold/south'), ReasonCode.noMatchingSubscribers);
   again.stream.destroy();
 });

@@ -1,25 +1,24 @@
 import { deepEqual, equal, match, rejects } from 'node:assert/strict';
-import { mkdtemp, rm, writeFile } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { after, before, suite, test } from 'node:test';
 import { argon2Hash } from '@godwit/auth';
 import { PacketType, ReasonCode } from '@godwit/protocol';
-import { systemClock } from '@godwit/runtime';
-import { RawClient } from '@godwit/testkit';
-import { connectTcp } from '@godwit/transport/node';
+import type { RawClient } from '@godwit/testkit';
 import {
   type AuthenticatorConfig,
   type Config,
   defaultConfig,
   defaultListener,
 } from '../config/config.ts';
-import { Server } from '../server.ts';
+import type { Server } from '../server.ts';
+import { ServerSite } from '../testing/server-site.ts';
 
 const { success, badUserNameOrPassword, notAuthorized } = ReasonCode;
 
 suite('a running server takes over authenticators', () => {
-  let folder = '';
+  const site = new ServerSite({ after });
+  const { folder } = site;
   let server: Server;
   const base: Config = {
     ...defaultConfig,
@@ -33,22 +32,15 @@ suite('a running server takes over authenticators', () => {
     server.apply({ ...base, authenticators });
 
   async function connect(username: string): Promise<[RawClient, number]> {
-    const { hostname: host, port } = new URL(server.urls[0]);
-    const stream = await connectTcp({ host, port: Number(port) });
-    const client = new RawClient(stream, { clock: systemClock });
+    const client = await site.dial(server);
     const asked = { clientId: username, username, password: Buffer.from('x') };
     return [client, (await client.connect(asked)).reasonCode];
   }
 
   before(async () => {
-    folder = await mkdtemp(join(tmpdir(), 'godwit-authenticators-'));
     const hash = await argon2Hash('x', { memoryKiB: 8, passes: 1 });
     for (const name of ['ada', 'ben']) await writeFile(join(folder, name), `${name}:${hash}\n`);
-    server = await Server.start({ ...base, authenticators: [usersOf('ada')] }, { write: () => {} });
-  });
-  after(async () => {
-    await server.close();
-    await rm(folder, { recursive: true });
+    server = await site.startServer({ ...base, authenticators: [usersOf('ada')] });
   });
 
   test('whom one let in that is still there stays, and its file counts as before', async () => {

@@ -1,10 +1,10 @@
 import { deepEqual, equal, match } from 'node:assert/strict';
-import { mkdtemp, rm, writeFile } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { after, before, suite, test } from 'node:test';
 import { argon2Hash } from '@godwit/auth';
 import type { ConnectRequest } from '@godwit/broker';
+import { Fixture } from '@godwit/testkit/fixture';
 import { type Config, defaultConfig } from '../config/config.ts';
 import { Security } from './security.ts';
 
@@ -20,20 +20,18 @@ const request: ConnectRequest = {
 };
 
 suite('Security', () => {
-  let folder = '';
+  const { folder } = new Fixture({ after });
   let config: Config;
   const file = (name: string): string => join(folder, name);
   const user = async (name: string): Promise<string> =>
     `${name}:${await argon2Hash('x', { memoryKiB: 8, passes: 1 })}\n`;
   before(async () => {
-    folder = await mkdtemp(join(tmpdir(), 'godwit-security-'));
     config = {
       ...defaultConfig,
       authenticators: [{ type: 'password', onError: 'refuse', file: file('users') }],
       acl: { file: file('acl.toml') },
     };
   });
-  after(() => rm(folder, { recursive: true }));
 
   async function answer(security: Security, username?: string): Promise<number> {
     const password = username === undefined ? undefined : Buffer.from('x');

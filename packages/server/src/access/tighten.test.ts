@@ -1,37 +1,32 @@
 /** A reload that restricts access takes effect, also for connected clients, or fails. */
 import { deepEqual, equal, rejects } from 'node:assert/strict';
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, suite, type TestContext, test } from 'node:test';
 import { argon2Hash } from '@godwit/auth';
 import { PacketType, ReasonCode } from '@godwit/protocol';
-import { systemClock } from '@godwit/runtime';
-import { RawClient } from '@godwit/testkit';
-import { connectTcp } from '@godwit/transport/node';
+import { Fixture } from '@godwit/testkit/fixture';
 import { readConfig } from '../config/load-config.ts';
-import { Server } from '../server.ts';
+import { ServerSite } from '../testing/server-site.ts';
 
 const { success, badUserNameOrPassword, notAuthorized } = ReasonCode;
 const shutOut = { type: PacketType.disconnect, reasonCode: notAuthorized };
 
 suite('a reload that restricts access', async () => {
-  const folder = mkdtempSync(join(tmpdir(), 'godwit-tighten-'));
+  const { folder } = new Fixture({ after });
   const file = join(folder, 'godwit.toml');
   const passwords = `[[authenticators]]\ntype = "password"\nfile = "${folder}/users"\n`;
   const rules = `[acl]\nmosquittoFile = "${folder}/acl"\n`;
   const hash = await argon2Hash('x', { memoryKiB: 8, passes: 1 });
   writeFileSync(join(folder, 'users'), `ada:${hash}\n`);
   writeFileSync(join(folder, 'acl'), 'topic readwrite open/#\n');
-  after(() => rmSync(folder, { recursive: true }));
 
   async function start(t: TestContext, text: string) {
+    const site = new ServerSite(t);
     const write = (more: string) =>
       writeFileSync(file, `[log]\nlevel = "silent"\n[[listeners]]\nport = 0\n${more}`);
     write(text);
-    const server = await Server.start(await readConfig({ file }), { write() {} });
-    t.after(() => server.close());
-    const port = Number(new URL(server.urls[0]).port);
+    const server = await site.startServer(await readConfig({ file }));
     return {
       server,
       reload(more: string) {
@@ -39,9 +34,7 @@ suite('a reload that restricts access', async () => {
         return server.reread();
       },
       async connect(clientId: string, username?: string, password = 'x') {
-        const stream = await connectTcp({ host: '127.0.0.1', port });
-        const client = new RawClient(stream, { clock: systemClock });
-        t.after(() => stream.destroy());
+        const client = await site.dial(server);
         const login = username === undefined ? {} : { username, password: Buffer.from(password) };
         return { client, code: (await client.connect({ clientId, ...login })).reasonCode };
       },

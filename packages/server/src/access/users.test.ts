@@ -1,24 +1,22 @@
 import { deepEqual, equal } from 'node:assert/strict';
-import { mkdtemp, rm, writeFile } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { argon2Hash } from '@godwit/auth';
 import { PacketType, ReasonCode } from '@godwit/protocol';
-import { systemClock } from '@godwit/runtime';
-import { RawClient } from '@godwit/testkit';
-import { connectTcp } from '@godwit/transport/node';
+import type { RawClient } from '@godwit/testkit';
 import { type Config, defaultConfig, defaultListener } from '../config/config.ts';
-import { Server } from '../server.ts';
+import type { Server } from '../server.ts';
+import { ServerSite } from '../testing/server-site.ts';
 
-async function connected(server: Server, password: string): Promise<[RawClient, number]> {
-  const { hostname: host, port } = new URL(server.urls[0]);
-  const client = new RawClient(await connectTcp({ host, port: Number(port) }), {
-    clock: systemClock,
-  });
+async function connected(
+  site: ServerSite,
+  server: Server,
+  password: string,
+): Promise<[RawClient, number]> {
   const asked = { clientId: 'c', username: 'ada', password: Buffer.from(password) };
-  const { reasonCode } = await client.connect(asked);
-  return [client, reasonCode];
+  const client = await site.connectTo(server, asked);
+  return [client, client.connack.reasonCode];
 }
 
 function subscription(filter: string): object {
@@ -26,8 +24,8 @@ function subscription(filter: string): object {
 }
 
 test('users and bans of the data directory: changed while clients are there, kept', async t => {
-  const folder = await mkdtemp(join(tmpdir(), 'godwit-users-'));
-  t.after(() => rm(folder, { recursive: true }));
+  const site = new ServerSite(t);
+  const { folder } = site;
   const rules = join(folder, 'acl.toml');
   await writeFile(rules, '[[rules]]\ngroup = "staff"\nallow = "subscribe"\ntopics = "a"\n');
   const config: Config = {
@@ -39,9 +37,9 @@ test('users and bans of the data directory: changed while clients are there, kep
     log: { level: 'silent', format: 'json' },
   };
   const hash = await argon2Hash('engine', { memoryKiB: 8, passes: 1 });
-  const first = await Server.start(config, { write: () => {} });
+  const first = await site.startServer(config);
   await first.users?.put('ada', { hash });
-  const [client, code] = await connected(first, 'engine');
+  const [client, code] = await connected(site, first, 'engine');
   equal(code, 0);
   const subscribe = async (packetId: number): Promise<readonly number[]> => {
     const subscriptions = [subscription('a')];
@@ -56,15 +54,14 @@ test('users and bans of the data directory: changed while clients are there, kep
   await first.broker.ban({ kind: 'username', value: 'eve' });
   await first.close();
 
-  const second = await Server.start(config, { write: () => {} });
-  t.after(() => second.close());
+  const second = await site.startServer(config);
   deepEqual([...(second.users?.list() ?? [])], [{ name: 'ada', groups: ['staff'] }]);
   deepEqual(
     second.broker.bans.map(({ value }) => value),
     ['eve'],
   );
-  equal((await connected(second, 'engine'))[1], ReasonCode.badUserNameOrPassword);
-  const [last, welcome] = await connected(second, 'new');
+  equal((await connected(site, second, 'engine'))[1], ReasonCode.badUserNameOrPassword);
+  const [last, welcome] = await connected(site, second, 'new');
   equal(welcome, 0);
   last.stream.destroy();
 });

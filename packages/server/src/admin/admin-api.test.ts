@@ -1,16 +1,14 @@
 /** The HTTP API on what only a whole server has: users, rules, configuration. */
 import { deepEqual, equal, match } from 'node:assert/strict';
-import { mkdtemp, rm, writeFile } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { after, before, suite, test } from 'node:test';
 import { PacketType, ReasonCode } from '@godwit/protocol';
-import { systemClock } from '@godwit/runtime';
-import { RawClient } from '@godwit/testkit';
-import { connectTcp } from '@godwit/transport/node';
+import type { RawClient } from '@godwit/testkit';
 import { readConfig } from '../config/load-config.ts';
-import { Server } from '../server.ts';
+import type { Server } from '../server.ts';
 import { callApi, type Json } from '../testing/call-api.ts';
+import { ServerSite } from '../testing/server-site.ts';
 
 const rules = `
 [[rules]]
@@ -21,7 +19,8 @@ qosMax = 1
 `;
 
 suite('the HTTP API of a server', () => {
-  let folder = '';
+  const site = new ServerSite({ after });
+  const { folder } = site;
   let server: Server;
   const file = (): string => join(folder, 'godwit.toml');
 
@@ -49,23 +48,16 @@ ${limits}
     callApi(server, method, path, body);
 
   const connect = async (clientId: string, password: string): Promise<[RawClient, number]> => {
-    const { hostname: host, port } = new URL(server.urls[0]);
-    const stream = await connectTcp({ host, port: Number(port) });
-    const client = new RawClient(stream, { clock: systemClock });
+    const client = await site.dial(server);
     const asked = { clientId, username: 'ada', password: Buffer.from(password) };
     return [client, (await client.connect(asked)).reasonCode];
   };
 
   before(async () => {
-    folder = await mkdtemp(join(tmpdir(), 'godwit-api-'));
     await writeFile(join(folder, 'acl.toml'), rules);
     await write('inflightMax = 5');
     const sources = { file: file(), set: ['limits.sessionsMax=50'] };
-    server = await Server.start(await readConfig(sources), { write: () => {} });
-  });
-  after(async () => {
-    await server.close();
-    await rm(folder, { recursive: true });
+    server = await site.startServer(await readConfig(sources));
   });
 
   test('users are added, changed and removed, and the rules go by their groups', async () => {

@@ -1,13 +1,12 @@
 import { deepEqual, equal, match, rejects } from 'node:assert/strict';
 import { createHash } from 'node:crypto';
-import { mkdtemp, rm, writeFile } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { argon2Hash } from '@godwit/auth';
 import { type Config, defaultConfig, defaultListener } from '../config/config.ts';
 import { loadConfig } from '../config/load-config.ts';
-import { Server } from '../server.ts';
+import { ServerSite } from '../testing/server-site.ts';
 
 const base: Config = {
   ...defaultConfig,
@@ -16,8 +15,8 @@ const base: Config = {
 };
 
 test('a server has an admin listener where one is configured, secrets hidden', async t => {
-  const folder = await mkdtemp(join(tmpdir(), 'godwit-admin-'));
-  t.after(() => rm(folder, { recursive: true }));
+  const site = new ServerSite(t);
+  const { folder } = site;
   await writeFile(join(folder, 'token'), 'a-token-of-16-or-more\n');
   const sha256 = createHash('sha256').update('another-token-in-full').digest('hex');
   const admin: Config['admin'] = {
@@ -30,7 +29,7 @@ test('a server has an admin listener where one is configured, secrets hidden', a
     users: [{ name: 'anna', passwordHash: await argon2Hash('open'), scopes: ['read'] }],
   };
   const storage = { ...base.storage, dataDir: join(folder, 'data') };
-  const server = await Server.start({ ...base, admin, storage }, { write: () => {} });
+  const server = await site.startServer({ ...base, admin, storage });
   const get = (path: string, token: string): Promise<Response> =>
     fetch(`${server.adminUrl}${path}`, { headers: { authorization: `Bearer ${token}` } });
   equal((await get('/readyz', '')).status, 200);

@@ -85,6 +85,7 @@ test('each message of the dashboard’s MQTT connection is on record', async () 
   await using site = await AccessSite.start('');
   const url = `${site.server.adminUrl!.replace('http', 'ws')}/api/v1/mqtt`;
   const client = new RawClient(await connectWebSocket({ url }), { clock: systemClock, version: 5 });
+  site.defer(() => client.stream.destroy());
   await client.connect({ clientId: `${(await site.call('GET', '/me')).clientIdPrefix}1` });
   equal(await subscribe(client, 'b'), 1);
   for (const topic of ['a', 'a']) await publish(client, topic);

@@ -3,6 +3,7 @@ import { deepEqual, equal, match } from 'node:assert/strict';
 import { after, before, suite, test } from 'node:test';
 import { sessionOrders } from '@godwit/broker';
 import { PacketType } from '@godwit/protocol';
+import { Fixture } from '@godwit/testkit/fixture';
 import type { Json } from '../testing/call-api.ts';
 import { TestHomes } from '../testing/test-homes.ts';
 
@@ -10,10 +11,11 @@ const ids = Array.from({ length: 30 }, (_, at) => `device-${at + 10}`);
 const field = (items: Json[], name: string): Json[] => items.map(item => item[name]);
 
 suite('the HTTP API with three homes', () => {
+  const shared = new Fixture({ after });
   let homes: TestHomes;
 
   before(async () => {
-    homes = await TestHomes.start();
+    homes = shared.own(await TestHomes.start());
     await Promise.all(
       ids.map(async id => {
         await homes.connect(id, '$share/all/work');
@@ -26,7 +28,6 @@ suite('the HTTP API with three homes', () => {
       }),
     );
   });
-  after(() => homes[Symbol.asyncDispose]());
 
   async function pages(path: string, limit: number, by: 'offset' | 'cursor'): Promise<Json[]> {
     const items: Json[] = [];

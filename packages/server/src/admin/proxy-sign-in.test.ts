@@ -5,8 +5,8 @@ import { type IncomingMessage, type OutgoingHttpHeaders, request } from 'node:ht
 import { json } from 'node:stream/consumers';
 import { test } from 'node:test';
 import { loadConfig } from '../config/load-config.ts';
-import { Server } from '../server.ts';
 import type { Json } from '../testing/call-api.ts';
+import { ServerSite } from '../testing/server-site.ts';
 
 const base = ['listeners.0.port=0', 'admin.port=0', 'log.level=silent'];
 const proxy = [
@@ -20,8 +20,8 @@ const proxy = [
 test('only a listed proxy can name a person, whose groups give the scopes', {
   skip: process.platform !== 'linux' && 'needs a second loopback address',
 }, async t => {
-  const server = await Server.start(await loadConfig({ set: [...base, ...proxy] }), { write() {} });
-  t.after(() => server.close());
+  const site = new ServerSite(t);
+  const server = await site.startServer(await loadConfig({ set: [...base, ...proxy] }));
   const ask = async (
     headers: OutgoingHttpHeaders,
     from = '127.0.0.2',

@@ -1,25 +1,17 @@
 import { deepEqual, equal, match, rejects } from 'node:assert/strict';
-import { mkdtemp, rm, writeFile } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { after, before, suite, test } from 'node:test';
-import { certificatesMissing, sharedCertificates } from '@godwit/transport/test-certificates';
+import { after, suite, test } from 'node:test';
+import { Fixture } from '@godwit/testkit/fixture';
 import { type Config, defaultConfig } from './config.ts';
 import { ConfigError } from './config-error.ts';
 import type { ConfigSources } from './config-sources.ts';
 import { loadConfig } from './load-config.ts';
 import { configSchema } from './schema.ts';
 
-const skip = await certificatesMissing();
-
 suite('loadConfig', () => {
-  let folder = '';
-  let file = '';
-  before(async () => {
-    folder = await mkdtemp(join(tmpdir(), 'godwit-config-'));
-    file = join(folder, 'godwit.toml');
-  });
-  after(() => rm(folder, { recursive: true }));
+  const { folder } = new Fixture({ after });
+  const file = join(folder, 'godwit.toml');
 
   async function load(text: string, others: ConfigSources = {}): Promise<Config> {
     await writeFile(file, text);
@@ -199,43 +191,6 @@ suite('loadConfig', () => {
       'godwit.toml:7: listeners.2 of type "unix" lacks path; expected the file of a socket',
       'godwit.toml:10: listeners.2.proxyProtocol.1 is "everybody"; expected a network as 10.0.0.0/8',
     ]);
-  });
-
-  test('says which files of a listener cannot be used', { skip }, async () => {
-    const { ca, server, sign } = await sharedCertificates();
-    const other = await sign('other');
-    const files = { ca, cert: server.cert, key: server.key, other: other.key };
-    for (const [name, text] of Object.entries(files)) await writeFile(join(folder, name), text);
-    const at = (name: string): string => JSON.stringify(join(folder, name));
-    const listener = (cert: string, key: string, more = ''): string =>
-      `[[listeners]]\ntype = "mqtts"\ncert = ${at(cert)}\nkey = ${at(key)}\n${more}`;
-    const good = await load(listener('cert', 'key', `ca = ${at('ca')}\nrequireClientCert = true`));
-    equal(good.listeners[0].port, 8883);
-    const more = `moreCertificates = [{ cert = ${at('cert')}, key = ${at('none')} }]\n`;
-    deepEqual(
-      await faults(
-        load(
-          listener('none', 'key') +
-            listener('key', 'key') +
-            listener('cert', 'other') +
-            listener('cert', 'ca') +
-            listener('cert', 'key', more) +
-            listener('cert', 'key', `crl = [${at('ca')}]\nca = ${at('ca')}\n`) +
-            listener('cert', 'key', `ocspResponse = ${at('ca')}\n`) +
-            listener('cert', 'key', 'curves = "flat"\n'),
-        ),
-      ),
-      [
-        'godwit.toml:3: listeners.0.cert is "none", which does not exist',
-        'godwit.toml:7: listeners.1.cert is "key", which is not a PEM certificate',
-        `godwit.toml:12: listeners.2.key is "other", which is not the key of cert`,
-        'godwit.toml:16: listeners.3.key is "ca", which is not an unencrypted PEM key',
-        'godwit.toml:21: listeners.4.moreCertificates.0.key is "none", which does not exist',
-        'godwit.toml:26: listeners.5.crl.0 is "ca", which is not a PEM CRL',
-        'godwit.toml:32: listeners.6.ocspResponse is "ca", which is not a successful OCSP response in DER',
-        'godwit.toml:37: listeners.7.curves is "flat", of which OpenSSL knows nothing',
-      ],
-    );
   });
 
   test('says of tables and lists what was found instead', async () => {

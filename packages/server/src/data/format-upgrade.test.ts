@@ -1,6 +1,5 @@
 import { deepEqual, equal } from 'node:assert/strict';
-import { mkdtemp, rm, writeFile } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { Readable } from 'node:stream';
 import { type TestContext, test } from 'node:test';
@@ -14,6 +13,7 @@ import {
   settingsFormat,
 } from '@godwit/broker';
 import { openEngine } from '@godwit/storage-local';
+import { Fixture } from '@godwit/testkit/fixture';
 import { withEngine } from './data-folder.ts';
 import { exportStore, importStore, inspectStore } from './store.ts';
 
@@ -65,8 +65,8 @@ const format3 = {
 const readers = { all: { filters: ['#'] } };
 
 async function folderWith(t: TestContext, files: Record<string, string>) {
-  const folder = await mkdtemp(join(tmpdir(), 'godwit-format-'));
-  t.after(() => rm(folder, { recursive: true }));
+  const fixture = new Fixture(t);
+  const { folder } = fixture;
   for (const [name, text] of Object.entries(files)) {
     await writeFile(join(folder, name), inflateSync(Buffer.from(text, 'base64')));
   }
@@ -75,10 +75,13 @@ async function folderWith(t: TestContext, files: Record<string, string>) {
 
 /** Starts a broker, publishes one message, and returns the data's format afterwards. */
 async function run(folder: string, options: BrokerOptions, payload: string) {
-  const broker = new Broker({
-    ...options,
-    engine: await openEngine(folder, { segmentBytes: 4096 }),
-  });
+  await using fixture = new Fixture();
+  const broker = fixture.own(
+    new Broker({
+      ...options,
+      engine: await openEngine(folder, { segmentBytes: 4096 }),
+    }),
+  );
   await broker.start();
   const { sessions, subscriptions, retainedMessages } = broker.metrics;
   broker.publish('a/new', payload, { qos: 1 });

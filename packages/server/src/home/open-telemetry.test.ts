@@ -6,12 +6,10 @@ import { text } from 'node:stream/consumers';
 import { test } from 'node:test';
 import { Broker } from '@godwit/broker';
 import { PacketType, type PublishPacket } from '@godwit/protocol';
-import { systemClock } from '@godwit/runtime';
-import { RawClient } from '@godwit/testkit';
-import { connectUrl } from '@godwit/transport/node';
+import { Fixture } from '@godwit/testkit/fixture';
 import { loadConfig } from '../config/load-config.ts';
 import { Log } from '../log/log.ts';
-import { Server } from '../server.ts';
+import { ServerSite } from '../testing/server-site.ts';
 import { openTelemetry } from './open-telemetry.ts';
 
 const silent = { write: () => true };
@@ -29,6 +27,7 @@ const message: PublishPacket = {
 };
 
 test('sends the spans of a traced message to the collector', async t => {
+  const site = new ServerSite(t);
   const bodies: string[] = [];
   const collector = createServer((request, response) => {
     void text(request).then(body => {
@@ -37,13 +36,11 @@ test('sends the spans of a traced message to the collector', async t => {
     });
   });
   await once(collector.listen(0, '127.0.0.1'), 'listening');
-  t.after(() => collector.close());
+  site.defer(() => collector.close().closeAllConnections());
   const endpoint = `http://127.0.0.1:${(collector.address() as AddressInfo).port}`;
   const set = [`telemetry.endpoint=${endpoint}`, 'telemetry.serviceName=broker 7'];
-  const server = await Server.start(await loadConfig({ set, firstListener: { port: 0 } }), silent);
-  const stream = await connectUrl(new URL(server.urls[0]));
-  const client = new RawClient(stream, { clock: systemClock });
-  await client.connect();
+  const server = await site.startServer(await loadConfig({ set, firstListener: { port: 0 } }));
+  const client = await site.connectTo(server);
   client.send(message);
   await client.expect(PacketType.puback);
   await server.close();
@@ -55,11 +52,11 @@ test('sends the spans of a traced message to the collector', async t => {
 });
 
 test('says what to install where the package is missing', async () => {
-  const broker = new Broker();
+  await using fixture = new Fixture();
+  const broker = fixture.own(new Broker());
   const log = new Log({ level: 'info', format: 'json' }, silent);
   const config = { endpoint: 'http://127.0.0.1:1', serviceName: 'x' };
   const load = (): Promise<typeof import('@godwit/telemetry')> => import(`@godwit/${'nothing'}`);
   const opening = openTelemetry(config, broker, log, load);
   await assert.rejects(opening, /missing: npm install @godwit\/telemetry$/);
-  await broker.close();
 });

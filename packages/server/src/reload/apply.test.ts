@@ -1,11 +1,10 @@
 import { deepEqual, equal, match, rejects, throws } from 'node:assert/strict';
-import { mkdtemp, rm, writeFile } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { connectTcp } from '@godwit/transport/node';
 import { type Config, defaultConfig, defaultListener } from '../config/config.ts';
-import { Server } from '../server.ts';
+import { ServerSite } from '../testing/server-site.ts';
 
 const base: Config = {
   ...defaultConfig,
@@ -14,9 +13,9 @@ const base: Config = {
 };
 
 test('a running server takes over bounds, log level and listeners, and names the rest', async t => {
-  const lines: string[] = [];
-  const server = await Server.start(base, { write: line => lines.push(line) });
-  t.after(() => server.close());
+  const site = new ServerSite(t);
+  const { lines } = site;
+  const server = await site.startServer(base);
   const [first] = server.urls;
   const next: Config = {
     ...base,
@@ -46,13 +45,12 @@ test('a running server takes over bounds, log level and listeners, and names the
 });
 
 test('what clients do is heard only by who asked', async t => {
-  const server = await Server.start(base, { write: () => {} });
-  t.after(() => server.close());
+  const site = new ServerSite(t);
+  const server = await site.startServer(base);
   const heard: string[] = [];
   const forget = server.observers.add({ onConnect: ({ clientId }) => heard.push(clientId) });
-  const { port } = new URL(server.urls[0]);
   for (const id of ['61', '62']) {
-    const stream = await connectTcp({ host: '127.0.0.1', port: Number(port) });
+    const stream = await site.streamTo(server);
     const answered = Promise.withResolvers<void>();
     stream.open({
       onData: () => answered.resolve(),
@@ -69,15 +67,16 @@ test('what clients do is heard only by who asked', async t => {
 });
 
 test('fixed bounds are refused', async t => {
-  const server = await Server.start(base, { write: () => {} });
-  t.after(() => server.close());
+  const site = new ServerSite(t);
+  const server = await site.startServer(base);
   throws(() => server.broker.setLimits({ sharedPublishersMax: 1 }), /sharedPublishersMax: holds/);
   throws(() => server.broker.setLimits({ inflightMax: 0 }), /inflightMax: is 0/);
   equal(server.broker.limits.inflightMax, base.limits.inflightMax);
 });
 
-test('a listener that is being opened when the server closes is closed too', async () => {
-  const server = await Server.start(base, { write: () => {} });
+test('a listener that is being opened when the server closes is closed too', async t => {
+  const site = new ServerSite(t);
+  const server = await site.startServer(base);
   const more = { ...defaultListener, port: 0, backlog: 7 };
   const applied = server.apply({ ...base, listeners: [...base.listeners, more] });
   await Promise.resolve();
@@ -92,13 +91,12 @@ test('a listener that is being opened when the server closes is closed too', asy
 });
 
 test('a running server takes over another file of rules', async t => {
-  const folder = await mkdtemp(join(tmpdir(), 'godwit-apply-'));
-  t.after(() => rm(folder, { recursive: true }));
+  const site = new ServerSite(t);
+  const { folder } = site;
   const files = ['one.toml', 'two.toml'].map(name => join(folder, name));
   const [one, two] = files;
   for (const file of files) await writeFile(file, '[[rules]]\nallow = "publish"\ntopics = "a"\n');
-  const server = await Server.start({ ...base, acl: { file: one } }, { write: () => {} });
-  t.after(() => server.close());
+  const server = await site.startServer({ ...base, acl: { file: one } });
   const places = (): unknown => server.rules?.map(({ place }) => place);
   deepEqual(places(), [`${one}:1`]);
   deepEqual(await server.apply({ ...base, acl: { file: two } }), []);
@@ -110,11 +108,8 @@ test('a running server takes over another file of rules', async t => {
 });
 
 test('a running server takes over bans, and leaves those that others have made', async t => {
-  const server = await Server.start(
-    { ...base, bans: [{ kind: 'clientId', value: 'a' }] },
-    { write: () => {} },
-  );
-  t.after(() => server.close());
+  const site = new ServerSite(t);
+  const server = await site.startServer({ ...base, bans: [{ kind: 'clientId', value: 'a' }] });
   await server.broker.ban({ kind: 'clientId', value: 'b' });
   const values = (): string[] => server.broker.bans.map(({ value }) => value);
   deepEqual(

@@ -1,17 +1,14 @@
 import { deepEqual, throws } from 'node:assert/strict';
-import { mkdir, mkdtemp, rename, rm, symlink, writeFile } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { mkdir, rename, rm, symlink, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { after, before, suite, test } from 'node:test';
+import { after, suite, test } from 'node:test';
+import { Fixture } from '@godwit/testkit/fixture';
 import { HeldClock } from '@godwit/transport/held-clock';
 import { FileWatch } from './file-watch.ts';
 
 suite('FileWatch', () => {
-  let folder = '';
-  before(async () => {
-    folder = await mkdtemp(join(tmpdir(), 'godwit-watch-'));
-  });
-  after(() => rm(folder, { recursive: true }));
+  const shared = new Fixture({ after });
+  const { folder } = shared;
 
   test('tells of files that are written, replaced, or behind a link that is turned', async () => {
     const clock = new HeldClock();
@@ -26,7 +23,7 @@ suite('FileWatch', () => {
     await writeFile(file, 'first');
     const changes: string[] = [];
     let name = '';
-    const watch = new FileWatch([file, linked], clock, () => changes.push(name));
+    const watch = shared.own(new FileWatch([file, linked], clock, () => changes.push(name)));
     const told = async (what: string, change: () => Promise<void>): Promise<void> => {
       name = what;
       const before = changes.length;
@@ -52,7 +49,6 @@ suite('FileWatch', () => {
     await writeFile(join(folder, 'other'), '');
     await clock.settled();
     deepEqual(changes, ['written', 'replaced', 'turned', 'taken back', 'removed']);
-    watch.close();
   });
 
   test('a folder that is not there cannot be watched', () => {

@@ -1,16 +1,12 @@
 /** A home with stored users, and raw clients that sign in to it by password or token. */
 import { createHmac } from 'node:crypto';
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import { argon2Hash } from '@godwit/auth';
-import { type ConnackPacket, PacketType } from '@godwit/protocol';
-import { systemClock } from '@godwit/runtime';
-import { RawClient } from '@godwit/testkit';
-import { connectTcp } from '@godwit/transport/node';
+import { PacketType } from '@godwit/protocol';
+import type { RawClient } from '@godwit/testkit';
 import { readConfig } from '../config/load-config.ts';
-import { Server } from '../server.ts';
+import type { Server } from '../server.ts';
 import { callApi, type Json } from './call-api.ts';
+import { type Connected, type ConnectFields, ServerSite } from './server-site.ts';
 
 const secret = 'a secret of more than thirty-two bytes';
 /** A cheap hash of the password "x". */
@@ -18,13 +14,9 @@ export const cheapHash: string = await argon2Hash('x', { memoryKiB: 8, passes: 1
 export const everything: object = { allow: ['publish', 'subscribe'], topics: '#' };
 
 export type WayIn = 'password' | 'token' | 'token by AUTH';
-export type Connected = RawClient & { readonly connack: ConnackPacket };
-type ConnectFields = Parameters<RawClient['connect']>[0];
 
-export class AccessSite implements AsyncDisposable {
+export class AccessSite extends ServerSite {
   server!: Server;
-  readonly folder: string = mkdtempSync(join(tmpdir(), 'godwit-access-'));
-  readonly #clients: RawClient[] = [];
 
   /**
    * @param toml continues the listener's table; `DIR` stands for the folder of `files`
@@ -40,18 +32,16 @@ export class AccessSite implements AsyncDisposable {
     const config = `storage.dataDir = "DIR/data"\nlog.level = "silent"\nlimits.closeGraceMs = 0
       admin = { port = 0, requestsPerSecondMax = 100000 }
       [[listeners]]\nport = 0\n${toml}\n${tokens}\n[[authenticators]]\ntype = "store"`;
-    for (const [name, text] of Object.entries({ ...files, secret, 'godwit.toml': config })) {
-      site.write(name, text);
-    }
-    await site.#serve();
-    return site;
+    return site.setUp(async () => {
+      for (const [name, text] of Object.entries({ ...files, secret, 'godwit.toml': config })) {
+        site.write(name, text);
+      }
+      await site.#serve();
+    });
   }
 
-  write(name: string, text: string): void {
-    writeFileSync(
-      join(this.folder, name),
-      text.replaceAll('DIR', this.folder.replaceAll('\\', '/')),
-    );
+  override write(name: string, text: string): string {
+    return super.write(name, text.replaceAll('DIR/', '@/'));
   }
 
   async restart(): Promise<void> {
@@ -77,32 +67,17 @@ export class AccessSite implements AsyncDisposable {
     fields: ConnectFields = {},
     way: WayIn = 'password',
   ): Promise<Connected> {
-    const port = Number(new URL(this.server.urls[0]).port);
-    const client = new RawClient(await connectTcp({ host: '127.0.0.1', port }), {
-      clock: systemClock,
-      version: 5,
-    });
-    this.#clients.push(client);
     const proof = Buffer.from(way === 'password' ? 'x' : tokenOf(name));
     const method = { authenticationMethod: 'JWT', authenticationData: proof };
     const login =
       way === 'token by AUTH'
         ? { properties: { ...fields?.properties, ...method } }
         : { username: name, password: proof };
-    return Object.assign(client, {
-      connack: await client.connect({ clientId: name, ...fields, ...login }),
-    });
-  }
-
-  async [Symbol.asyncDispose](): Promise<void> {
-    for (const client of this.#clients) client.stream.destroy();
-    await this.server.close();
-    rmSync(this.folder, { recursive: true });
+    return this.connectTo(this.server, { clientId: name, ...fields, ...login });
   }
 
   async #serve(): Promise<void> {
-    const loaded = await readConfig({ file: join(this.folder, 'godwit.toml') });
-    this.server = await Server.start(loaded, { write() {} });
+    this.server = await this.startServer(await readConfig({ file: this.path('godwit.toml') }));
   }
 }
 

@@ -2,15 +2,13 @@
  * A whole cluster in one process: real nodes, ports and folders, with log servers in memory. Time
  * is virtual, and moves only while no file or socket call is under way.
  */
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import type { ClusterStatus } from '@godwit/admin';
 import { sleep, systemClock } from '@godwit/runtime';
 import { EngineError } from '@godwit/storage';
 import { MemoryLogs } from '@godwit/storage-local/memory-logs';
 import type { ClusterLog, ClusterLogs } from '@godwit/storage-local/replicated';
 import { VirtualClock } from '@godwit/testkit';
+import { Fixture } from '@godwit/testkit/fixture';
 import { freePort } from '@godwit/testkit/free-port';
 import { ClusterNode, type NodeOptions } from '../cluster/cluster-node.ts';
 import { readConfig } from '../config/load-config.ts';
@@ -27,30 +25,24 @@ interface Member {
   readonly cable: { isCut: boolean };
 }
 
-export class TestCluster implements AsyncDisposable {
+export class TestCluster extends Fixture {
   readonly clock: VirtualClock = new VirtualClock(systemClock.wallMs(), { isLive: true });
   readonly logs: MemoryLogs = new MemoryLogs(512 * 1024);
   /** For each node, how often it has read a file log from its first record. */
   readonly readsFromStart: Map<string, number> = new Map();
-  readonly #folder = mkdtempSync(join(tmpdir(), 'godwit-cluster-'));
   readonly #members = new Map<string, Member>();
-  readonly #clients: TestClient[] = [];
   readonly #settings: string;
 
   /** Starts the nodes a, b and c. `settings` continues the table `[cluster]`. */
-  static async start(settings = ''): Promise<TestCluster> {
-    const cluster = new TestCluster(settings);
-    try {
+  static start(settings = ''): Promise<TestCluster> {
+    return new TestCluster(settings).setUp(async cluster => {
       for (const name of ['a', 'b', 'c']) await cluster.add(name);
       await cluster.healthy();
-    } catch (error) {
-      await cluster[Symbol.asyncDispose]();
-      throw error;
-    }
-    return cluster;
+    });
   }
 
   constructor(settings = '') {
+    super();
     this.#settings = settings;
   }
 
@@ -78,14 +70,13 @@ export class TestCluster implements AsyncDisposable {
   }
 
   dataDir(name: string): string {
-    return join(this.#folder, name);
+    return this.path(name);
   }
 
   /** Starts a node, in its earlier folder if it has run before. */
   async add(name: string, options: NodeOptions = {}): Promise<void> {
     const [port, link] = [await freePort(), await freePort()];
-    const file = join(this.#folder, `${name}.toml`);
-    writeFileSync(file, configOf(name, port, link) + this.#settings);
+    const file = this.write(`${name}.toml`, configOf(name, port, link) + this.#settings);
     const cable = { isCut: false };
     const travel = async (): Promise<void> => {
       if (cable.isCut) throw new EngineError('io', 'the node is dead');
@@ -95,8 +86,9 @@ export class TestCluster implements AsyncDisposable {
       connect: inbox => this.#watchReads(name, this.logs.connect({ travel }, inbox)),
       ...options,
     });
-    await node.log.open();
     this.#members.set(name, { node, port, cable });
+    this.defer(() => this.#members.has(name) && this.kill(name));
+    await node.log.open();
   }
 
   /** Stops a node in order, as SIGTERM does. */
@@ -116,7 +108,7 @@ export class TestCluster implements AsyncDisposable {
   async connect(name: string, clientId: string, options?: TestClientOptions): Promise<TestClient> {
     for (const endMs = this.clock.monotonicMs() + patienceMs; this.clock.monotonicMs() < endMs; ) {
       const client = new TestClient(this.#members.get(name)!.port, clientId, options);
-      this.#clients.push(client);
+      this.defer(() => client.destroy());
       await this.until(() => client.connack !== null || client.isClosed);
       if (client.connack?.reasonCode === 0) return client;
       await this.pass(250);
@@ -166,12 +158,6 @@ export class TestCluster implements AsyncDisposable {
   pass(ms: number): Promise<void> {
     const endMs = this.clock.monotonicMs() + ms;
     return this.until(() => this.clock.monotonicMs() >= endMs);
-  }
-
-  async [Symbol.asyncDispose](): Promise<void> {
-    for (const client of this.#clients) client.destroy();
-    for (const name of this.names) await this.kill(name);
-    rmSync(this.#folder, { recursive: true, force: true });
   }
 
   #watchReads(name: string, logs: ClusterLogs): ClusterLogs {

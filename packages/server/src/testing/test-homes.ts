@@ -1,21 +1,18 @@
 /** Several homes in one thread, each with a TCP listener. A test can stop, start and add homes. */
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import type { AdminServer } from '@godwit/admin';
 import { firstShareMap, homeOf, memoryShareStore, type ShareStore } from '@godwit/broker';
 import { PacketType } from '@godwit/protocol';
 import { systemClock } from '@godwit/runtime';
 import { SimulatedDisk } from '@godwit/storage-local/simulated-disk';
-import { RawClient, SeededRandom } from '@godwit/testkit';
+import { type RawClient, SeededRandom } from '@godwit/testkit';
 import { MemoryNetwork } from '@godwit/transport';
-import { connectTcp } from '@godwit/transport/node';
 import { openAdmin } from '../admin/open-admin.ts';
 import { readConfig } from '../config/load-config.ts';
 import { type HomeServer, startHome } from '../home/home-server.ts';
 import { FrontEnd } from '../listeners/front-end.ts';
 import { Log } from '../log/log.ts';
 import { callApi, type Json } from './call-api.ts';
+import { ServerSite } from './server-site.ts';
 
 const config = `
 [admin]
@@ -34,10 +31,9 @@ type = "store"
 port = 0
 `;
 
-export class TestHomes implements AsyncDisposable {
+export class TestHomes extends ServerSite {
   readonly servers: HomeServer[] = [];
   readonly store: ShareStore = memoryShareStore(firstShareMap(['0', '1', '2']));
-  readonly #folder = mkdtempSync(join(tmpdir(), 'godwit-homes-'));
   readonly #network = new MemoryNetwork(systemClock.defer);
   readonly #fronts = new Map<number, FrontEnd>();
   readonly #disks: SimulatedDisk[] = [];
@@ -46,25 +42,36 @@ export class TestHomes implements AsyncDisposable {
   /** Starts three homes. `more` continues their configuration, in the listener's table. */
   static async start(more = ''): Promise<TestHomes> {
     const homes = new TestHomes();
-    writeFileSync(join(homes.#folder, 'godwit.toml'), config + more);
     for (const home of [0, 1, 2, 3]) {
       homes.#network.listen(`${home}`, stream => {
         if (homes.#fronts.has(home)) homes.servers[home].broker.mesh!.accept(stream);
         else stream.destroy();
       });
     }
-    await Promise.all([0, 1, 2].map(home => homes.start(home)));
-    await homes.linked();
-    return homes;
+    return homes.setUp(async () => {
+      homes.write('godwit.toml', config + more);
+      await Promise.all([0, 1, 2].map(home => homes.start(home)));
+      await homes.linked();
+    });
   }
 
   get adminUrl(): string {
     return this.#admin!.url;
   }
 
-  async start(home: number): Promise<void> {
-    const set = [`storage.dataDir=${join(this.#folder, `${home}`)}`];
-    const loaded = await readConfig({ file: join(this.#folder, 'godwit.toml'), set });
+  start(home: number): Promise<void> {
+    const starting = this.#start(home);
+    this.defer(async () => {
+      // A home that is still starting would open its listener after the stop.
+      await Promise.allSettled([starting]);
+      if (this.#fronts.has(home)) await this.stop(home);
+    });
+    return starting;
+  }
+
+  async #start(home: number): Promise<void> {
+    const set = [`storage.dataDir=${this.path(`${home}`)}`];
+    const loaded = await readConfig({ file: this.path('godwit.toml'), set });
     const stream = { write: () => {} };
     const front = new FrontEnd(new Log(loaded.config.log, stream), systemClock, {
       entrance: listener => this.servers[home].entrance(listener),
@@ -114,12 +121,8 @@ export class TestHomes implements AsyncDisposable {
   }
 
   /** Opens a connection to the home of `clientId`, without sending CONNECT. */
-  async open(clientId: string): Promise<RawClient> {
-    const port = Number(new URL(this.servers[this.homeOf(clientId)].urls[0]).port);
-    return new RawClient(await connectTcp({ host: '127.0.0.1', port }), {
-      clock: systemClock,
-      version: 5,
-    });
+  open(clientId: string): Promise<RawClient> {
+    return this.dial(this.servers[this.homeOf(clientId)]);
   }
 
   async connect(clientId: string, filter?: string): Promise<RawClient> {
@@ -146,10 +149,5 @@ export class TestHomes implements AsyncDisposable {
     const [status, answer] = await this.call('GET', path);
     if (status !== 200) throw new Error(`GET ${path}: ${status} ${answer.detail}`);
     return answer;
-  }
-
-  async [Symbol.asyncDispose](): Promise<void> {
-    await Promise.all([...this.#fronts.keys()].map(home => this.stop(home)));
-    rmSync(this.#folder, { recursive: true });
   }
 }

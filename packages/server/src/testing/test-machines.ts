@@ -6,18 +6,17 @@ import {
   cpSync,
   existsSync,
   mkdirSync,
-  mkdtempSync,
   readdirSync,
   readFileSync,
   rmSync,
   writeFileSync,
 } from 'node:fs';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { systemClock as clock } from '@godwit/runtime';
 import { DataDirectory, NodeDisk } from '@godwit/storage-local';
 import { MemoryLogs } from '@godwit/storage-local/memory-logs';
 import type { ServerState } from '@godwit/storage-local/replicated';
+import { Fixture } from '@godwit/testkit/fixture';
 import type { CertificateRequest } from '../cluster/machine/certificates.ts';
 import { ClusterCaller } from '../cluster/machine/cluster-caller.ts';
 import { foundCluster, prepareJoin, reachCluster } from '../cluster/machine/enrol.ts';
@@ -85,28 +84,28 @@ export interface TestMachine {
   running: { calls: MemberCalls; list: MemberList; server: string } | null;
 }
 
-export class TestMachines implements Disposable {
+export class TestMachines extends Fixture {
   /** The step at which the next command dies, counted from 0. */
   stepsLeft: number = Number.POSITIVE_INFINITY;
   readonly all: TestMachine[] = [];
-  readonly #root = mkdtempSync(join(tmpdir(), 'godwit-machines-'));
   readonly #logs = new MemoryLogs();
 
   /** Starts a cluster of the machines a to d. */
   static async formed(): Promise<TestMachines> {
     formedFiles ??= TestMachines.#form();
-    const world = new TestMachines();
-    for (const [name, files] of await formedFiles) {
-      const machine = world.add(name);
-      mkdirSync(machine.folder.path(''), { recursive: true });
-      for (const [file, text] of files) await machine.folder.write(file, text);
-      world.#start(machine);
-    }
-    return world;
+    const machines = await formedFiles;
+    return new TestMachines().setUp(async world => {
+      for (const [name, files] of machines) {
+        const machine = world.add(name);
+        mkdirSync(machine.folder.path(''), { recursive: true });
+        for (const [file, text] of files) await machine.folder.write(file, text);
+        world.#start(machine);
+      }
+    });
   }
 
   static async #form(): Promise<Files> {
-    using world = new TestMachines();
+    await using world = new TestMachines();
     for (const name of 'abcd') {
       const machine = world.add(name);
       if (name === 'a') await world.run(machine, 'init');
@@ -121,7 +120,7 @@ export class TestMachines implements Disposable {
   }
 
   add(name: string): TestMachine {
-    const folder = new TestFolder(join(this.#root, `${this.all.length}`), () => this.#step());
+    const folder = new TestFolder(this.path(`${this.all.length}`), () => this.#step());
     const config = { name: 'test', node: name, link: `${name}:1884` } as ClusterConfig;
     this.all.push({ folder, host: name, config, running: null });
     return this.all.at(-1)!;
@@ -218,10 +217,6 @@ export class TestMachines implements Disposable {
   /** Whether a machine still has the authority's key, logs or copies. */
   hasSecrets({ folder }: TestMachine): boolean {
     return existsSync(folder.path('ca.key')) || folder.copies.length > 0;
-  }
-
-  [Symbol.dispose](): void {
-    rmSync(this.#root, { recursive: true });
   }
 
   get #running(): NonNullable<TestMachine['running']>[] {

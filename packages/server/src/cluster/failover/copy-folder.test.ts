@@ -1,13 +1,13 @@
 import { deepEqual } from 'node:assert/strict';
-import { mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { mkdirSync, readdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { Fixture } from '@godwit/testkit/fixture';
 import { removeOtherCopies } from './copy-folder.ts';
 
 test('the copies of removed homes are deleted, even unfinished ones, and nothing else', async t => {
-  const dataDir = mkdtempSync(join(tmpdir(), 'godwit-copies-'));
-  t.after(() => rmSync(dataDir, { recursive: true }));
+  const fixture = new Fixture(t);
+  const dataDir = fixture.folder;
   const marked = ['copy', 'copy-2', 'copy-of-home-1', 'copy-of-home-2'];
   for (const name of [...marked, 'copy-of-home-2.new', 'copy-of-home-3']) {
     mkdirSync(join(dataDir, name));

@@ -7,9 +7,10 @@ import { TestCluster } from '../../testing/test-cluster.ts';
 /** Starts a cluster whose session `reader` has the message `before` in its queue. */
 async function filledCluster(): Promise<TestCluster> {
   const cluster = await TestCluster.start();
-  (await cluster.connect('a', 'reader', { isStored: true, filter: 'news' })).destroy();
-  await publish(cluster, 'before');
-  return cluster;
+  return cluster.setUp(async () => {
+    (await cluster.connect('a', 'reader', { isStored: true, filter: 'news' })).destroy();
+    await publish(cluster, 'before');
+  });
 }
 
 async function publish(cluster: TestCluster, text: string): Promise<void> {

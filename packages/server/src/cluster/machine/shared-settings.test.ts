@@ -1,8 +1,8 @@
 import { deepEqual, equal, match, throws } from 'node:assert/strict';
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { Fixture } from '@godwit/testkit/fixture';
 import { parse } from 'smol-toml';
 import { packSettings, unpackSettings, withDefaults } from './shared-settings.ts';
 
@@ -24,8 +24,8 @@ test("init adds only the keys that are missing, and keeps the user's comments", 
 });
 
 test('a joining machine gets the settings with their files, and its own addresses', async t => {
-  const root = mkdtempSync(join(tmpdir(), 'godwit-settings-'));
-  t.after(() => rmSync(root, { recursive: true }));
+  const fixture = new Fixture(t);
+  const root = fixture.folder;
   mkdirSync(join(root, 'etc'));
   for (const name of ['etc/users', 'rules']) writeFileSync(join(root, name), name);
   const quoted = (name: string): string => JSON.stringify(join(root, name));

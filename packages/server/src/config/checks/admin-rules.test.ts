@@ -1,12 +1,12 @@
 import { deepEqual } from 'node:assert/strict';
-import { rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { writeFileSync } from 'node:fs';
 import { test } from 'node:test';
+import { Fixture } from '@godwit/testkit/fixture';
 import { defaultConfig } from '../config.ts';
 import { adminFaults } from './admin-rules.ts';
 
 test('adminFaults says what is wrong with tokens and users', t => {
+  const fixture = new Fixture(t);
   const token = { name: 'a', scopes: ['read'] } as const;
   const tokens = [
     token,
@@ -16,9 +16,8 @@ test('adminFaults says what is wrong with tokens and users', t => {
   ];
   const hash = Buffer.alloc(64).toString('base64');
   const user = { name: 'anna', passwordHash: 'secret', scopes: ['read'] } as const;
-  const file = join(tmpdir(), `godwit-hash-${process.pid}`);
+  const file = fixture.path('hash');
   writeFileSync(file, `bob:$6$c2FsdA==$${hash}\n`);
-  t.after(() => rmSync(file));
   const users = [
     user,
     { ...user, passwordHash: `$6$c2FsdA==$${hash}` },

@@ -1,9 +1,5 @@
 import { equal, rejects } from 'node:assert/strict';
-import { mkdtemp, rm, writeFile } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import { test } from 'node:test';
-import { certificatesMissing, sharedCertificates } from '@godwit/transport/test-certificates';
 import { readSources } from '../read-sources.ts';
 
 const good = `[storage]
@@ -46,31 +42,4 @@ test('a bad [cluster] is refused with its line and the cause', async () => {
   ];
   for (const [from, to, expected] of cases)
     await rejects(() => read(good.replace(from, to)), expected);
-});
-
-test("a node's certificate must fit its name, key and authority", {
-  skip: await certificatesMissing(),
-}, async t => {
-  const folder = await mkdtemp(join(tmpdir(), 'godwit-node-'));
-  t.after(() => rm(folder, { recursive: true }));
-  const { ca, server, sign } = await sharedCertificates();
-  const other = await sign('other', ['DNS:other']);
-  const withFiles = async (changes: Record<string, string>): Promise<unknown> => {
-    let text = good;
-    for (const [name, pem] of Object.entries({
-      ca,
-      cert: server.cert,
-      key: server.key,
-      ...changes,
-    })) {
-      await writeFile(join(folder, name), `\uFEFF${pem.replaceAll('\n', '\r\n')}`);
-      text += `${name} = ${JSON.stringify(join(folder, name))}\n`;
-    }
-    return read(text);
-  };
-  await withFiles({});
-  await rejects(withFiles({ key: other.key }), /does not belong to cluster.cert/);
-  await rejects(withFiles({ cert: other.cert, key: other.key }), /alternative name DNS:localhost/);
-  await rejects(withFiles({ ca: other.cert }), /not signed by an authority in cluster.ca/);
-  await rejects(withFiles({ ca: 'text' }), /holds no PEM certificate/);
 });

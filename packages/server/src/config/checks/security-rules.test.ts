@@ -1,19 +1,15 @@
 import { deepEqual, equal } from 'node:assert/strict';
-import { mkdtemp, rm, writeFile } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { after, before, suite, test } from 'node:test';
+import { after, suite, test } from 'node:test';
 import { argon2Hash } from '@godwit/auth';
+import { Fixture } from '@godwit/testkit/fixture';
 import { type Config, defaultConfig } from '../config.ts';
 import { ConfigError } from '../config-error.ts';
 import { loadConfig } from '../load-config.ts';
 
 suite('authenticators and rules', () => {
-  let folder = '';
-  before(async () => {
-    folder = await mkdtemp(join(tmpdir(), 'godwit-security-'));
-  });
-  after(() => rm(folder, { recursive: true }));
+  const { folder } = new Fixture({ after });
 
   const write = (name: string, text: string): Promise<void> => writeFile(join(folder, name), text);
   const at = (name: string): string => JSON.stringify(join(folder, name));

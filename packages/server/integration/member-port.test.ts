@@ -1,31 +1,23 @@
 import { deepEqual, equal, notEqual, ok, rejects } from 'node:assert/strict';
 import { X509Certificate } from 'node:crypto';
-import { mkdtempSync, rmSync, statSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { statSync } from 'node:fs';
 import { type TestContext, test } from 'node:test';
 import { systemClock as clock } from '@godwit/runtime';
 import { MemoryLogs } from '@godwit/storage-local/memory-logs';
+import { Fixture } from '@godwit/testkit/fixture';
 import { freePort } from '@godwit/testkit/free-port';
 import { certificatesMissing } from '@godwit/transport/test-certificates';
-import type { ClusterConfig } from '../../config/cluster-config.ts';
-import { Log } from '../../log/log.ts';
-import { foundCluster, pinnedAuthority, prepareJoin } from './enrol.ts';
-import { parseToken } from './join-token.ts';
-import { MachineFolder } from './machine-folder.ts';
-import { memberCalls } from './member-calls.ts';
-import { MemberList } from './member-list.ts';
-import { callMember, openMemberPort } from './member-port.ts';
-import type { Members } from './members.ts';
+import { foundCluster, pinnedAuthority, prepareJoin } from '../src/cluster/machine/enrol.ts';
+import { parseToken } from '../src/cluster/machine/join-token.ts';
+import { MachineFolder } from '../src/cluster/machine/machine-folder.ts';
+import { memberCalls } from '../src/cluster/machine/member-calls.ts';
+import { MemberList } from '../src/cluster/machine/member-list.ts';
+import { callMember, openMemberPort } from '../src/cluster/machine/member-port.ts';
+import type { ClusterConfig } from '../src/config/cluster-config.ts';
+import { Log } from '../src/log/log.ts';
 
 const skip = await certificatesMissing();
 const dayMs = 24 * 3600 * 1000;
-
-function newFolder(t: TestContext): MachineFolder {
-  const path = mkdtempSync(join(tmpdir(), 'godwit-machine-'));
-  t.after(() => rmSync(path, { recursive: true }));
-  return new MachineFolder(path);
-}
 
 function settingsOf(node: string, port: number): ClusterConfig {
   return { name: 'test', node, link: `127.0.0.1:${port}` } as ClusterConfig;
@@ -33,7 +25,8 @@ function settingsOf(node: string, port: number): ClusterConfig {
 
 /** Runs the member port of a first machine whose token admits one more. */
 async function firstMachine(t: TestContext) {
-  const folder = newFolder(t);
+  const fixture = new Fixture(t);
+  const folder = new MachineFolder(fixture.folder);
   const cluster = settingsOf('a', (await freePort()) - 1);
   const token = parseToken(await foundCluster(folder, cluster, { uses: 1, lifetimeMs: dayMs }));
   const { members } = folder.readMembers();
@@ -46,8 +39,7 @@ async function firstMachine(t: TestContext) {
     progress: async () => null,
     status: () => null,
   });
-  const port = await openMemberPort(token.address, folder.pem, calls);
-  t.after(() => port.close());
+  fixture.own(await openMemberPort(token.address, folder.pem, calls));
   return { folder, cluster, token, list };
 }
 
@@ -65,7 +57,10 @@ test('a token pins the authority, admits a machine, and opens nothing else', { s
   await rejects(callMember(address, { ca }, 'join', bad), /invalid name/);
   const enrol = async (folder: MachineFolder, node: string, port: number): Promise<unknown> =>
     (await prepareJoin(folder, settingsOf(node, port), token, { ca, replaces: undefined }))();
-  const [second, third] = [newFolder(t), newFolder(t)];
+  const [second, third] = [
+    new MachineFolder(new Fixture(t).folder),
+    new MachineFolder(new Fixture(t).folder),
+  ];
   await enrol(second, 'b', 2_000);
   deepEqual(
     await callMember(address, second.pem, 'members', {}),
@@ -96,19 +91,4 @@ test('certificates that were issued under a clock that was ahead are valid', { s
   for (const pem of [folder.pem.ca, folder.pem.cert]) {
     equal(new X509Certificate(pem).validFromDate.getUTCFullYear(), 2000);
   }
-});
-
-test('changes that race all count, and log servers that lost the list get it back', async () => {
-  const first = { format: 1, version: 1, isFormed: true, homes: 0 } as Members;
-  const listOn = (logs: MemoryLogs, members = first): MemberList =>
-    new MemberList(members, logs.connect().shares, clock, async () => {});
-  const logs = new MemoryLogs();
-  const lists = [listOn(logs), listOn(logs), listOn(logs)];
-  await Promise.all(lists.map(list => list.change(old => ({ ...old, homes: old.homes! + 1 }))));
-  await lists[0].refresh();
-  equal(lists[0].current.homes, 3);
-  const emptied = new MemoryLogs();
-  const [stale, newest] = [listOn(emptied), listOn(emptied, lists[0].current)];
-  for (const list of [stale, newest, stale]) await list.refresh();
-  equal(stale.current.homes, 3);
 });

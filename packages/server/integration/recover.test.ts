@@ -4,31 +4,32 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { readArchive } from '@godwit/broker';
 import { sleep, systemClock } from '@godwit/runtime';
+import { Fixture } from '@godwit/testkit/fixture';
 import { certificatesMissing } from '@godwit/transport/test-certificates';
-import type { ClusterConfig } from '../../config/cluster-config.ts';
-import { readConfig } from '../../config/load-config.ts';
-import { withEngine } from '../../data/data-folder.ts';
-import { TestClient } from '../../testing/test-client.ts';
-import { TestCluster } from '../../testing/test-cluster.ts';
-import { startServer } from '../../threads/start-server.ts';
-import { MachineFolder, recoveringName } from './machine-folder.ts';
-import { planRecovery, recoverCluster } from './recover.ts';
+import { MachineFolder, recoveringName } from '../src/cluster/machine/machine-folder.ts';
+import { planRecovery, recoverCluster } from '../src/cluster/machine/recover.ts';
+import type { ClusterConfig } from '../src/config/cluster-config.ts';
+import { readConfig } from '../src/config/load-config.ts';
+import { withEngine } from '../src/data/data-folder.ts';
+import { TestClient } from '../src/testing/test-client.ts';
+import { TestCluster } from '../src/testing/test-cluster.ts';
+import { startServer } from '../src/threads/start-server.ts';
 
 const skip = await certificatesMissing();
 const readers = Array.from({ length: 12 }, (_, number) => `reader-${number}`);
 
 /** Starts a single broker on the data. Returns the readers that still have their message. */
 async function survivorsIn(dataDir: string): Promise<string[]> {
+  await using fixture = new Fixture();
   const set = [`storage.dataDir=${dataDir}`, 'log.level=silent', 'threads.doors=0'];
   const config = await readConfig({ set, firstListener: { host: '127.0.0.1', port: 0 } });
-  const server = await startServer(config, process.stdout);
+  const server = fixture.own(await startServer(config, process.stdout));
   const port = Number(new URL(server.urls[0]).port);
   const clients = readers.map(id => new TestClient(port, id, { isStored: true }));
+  for (const client of clients) fixture.defer(() => client.destroy());
   const isDone = ({ connack, received }: TestClient): boolean =>
     connack !== null && (!connack.sessionPresent || received.length > 0);
   while (!clients.every(isDone)) await sleep(systemClock, 5);
-  for (const client of clients) client.destroy();
-  await server.close();
   return readers.filter((_, at) => clients[at].received.includes('news kept'));
 }
 

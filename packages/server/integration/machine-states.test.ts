@@ -2,9 +2,14 @@ import { deepEqual, equal, match, ok, rejects, throws } from 'node:assert/strict
 import { existsSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { suite, test } from 'node:test';
+import { Fixture } from '@godwit/testkit/fixture';
 import { certificatesMissing } from '@godwit/transport/test-certificates';
-import { type TestMachine, TestMachines } from '../../testing/test-machines.ts';
-import { actionOf, type MachineCommand, type MachineState } from './machine-states.ts';
+import {
+  actionOf,
+  type MachineCommand,
+  type MachineState,
+} from '../src/cluster/machine/machine-states.ts';
+import { type TestMachine, TestMachines } from '../src/testing/test-machines.ts';
 
 const skip = await certificatesMissing();
 const commands = ['init', 'join', 'leave', 'remove', 'serve', 'reset', 'recover'] as const;
@@ -97,8 +102,8 @@ const ways: readonly (readonly [MachineState, string, Arrange])[] = [
   ],
 ];
 
-async function arranged(arrange: Arrange): Promise<[TestMachines, TestMachine]> {
-  const world = await TestMachines.formed();
+async function arranged(fixture: Fixture, arrange: Arrange): Promise<[TestMachines, TestMachine]> {
+  const world = fixture.own(await TestMachines.formed());
   await world.giveCopy(world.all[3]);
   return [world, await arrange(world, world.all[3])];
 }
@@ -127,9 +132,9 @@ async function follow(world: TestMachines, machine: TestMachine, line: string): 
 
 suite('the states of a machine', { skip }, () => {
   for (const [state, how, arrange] of ways) {
-    test(`${state} (${how}): each command acts as the table says, and each advice works`, async () => {
-      const [world, machine] = await arranged(arrange);
-      using _ = world;
+    test(`${state} (${how}): each command acts as the table says, and each advice works`, async t => {
+      const fixture = new Fixture(t);
+      const [world, machine] = await arranged(fixture, arrange);
       const facts = await world.inspect(machine);
       equal(facts.state, state);
       const advice = new Map<string, string[]>();
@@ -145,8 +150,7 @@ suite('the states of a machine', { skip }, () => {
       });
       deepEqual(actions, expected[state].trim().split(/ +/));
       for (const series of advice.values()) {
-        const [again, same] = await arranged(arrange);
-        using _again = again;
+        const [again, same] = await arranged(fixture, arrange);
         for (const line of series) await follow(again, same, line);
         if (series.at(-1) === 'reset') equal(again.hasSecrets(same), false);
         else await again.run(same, 'serve');
@@ -154,9 +158,9 @@ suite('the states of a machine', { skip }, () => {
     });
   }
 
-  test('a container does not undo its removal, and a foreign token changes nothing', async () => {
-    const [world, d] = await arranged((_, one) => one);
-    using _ = world;
+  test('a container does not undo its removal, and a foreign token changes nothing', async t => {
+    const fixture = new Fixture(t);
+    const [world, d] = await arranged(fixture, (_, one) => one);
     const member = await world.inspect(d);
     throws(
       () => actionOf('join', member, { configOption: ' -c f', isForeignToken: true }),
@@ -171,9 +175,9 @@ suite('the states of a machine', { skip }, () => {
     }
   });
 
-  test('leave on a clone spares the original, and recover refuses beside a majority', async () => {
-    const [world, clone] = await arranged((one, d) => one.clone(d, 'e'));
-    using _ = world;
+  test('leave on a clone spares the original, and recover refuses beside a majority', async t => {
+    const fixture = new Fixture(t);
+    const [world, clone] = await arranged(fixture, (one, d) => one.clone(d, 'e'));
     await rejects(world.run(clone, 'leave'), /is a clone: machine d is running/);
     await rejects(world.run(stop(world.all[3]), 'recover'), /4 of 4 are running/);
     equal(world.members.machines.map(({ state }) => state).join(), 'member,member,member,member');
@@ -226,10 +230,10 @@ const interrupted = [
 
 suite('a command that is interrupted at any step', { skip }, () => {
   for (const [command, where, arrange, name, check] of interrupted) {
-    test(`${command} on ${where} finishes when it is run again`, async () => {
+    test(`${command} on ${where} finishes when it is run again`, async t => {
+      const fixture = new Fixture(t);
       for (let steps = 0; ; steps += 1) {
-        const [world, machine] = await arranged(arrange);
-        using _ = world;
+        const [world, machine] = await arranged(fixture, arrange);
         const token = command === 'recover' ? undefined : await world.token();
         world.stepsLeft = steps;
         await world.run(machine, command, { token, name }).catch(() => {});

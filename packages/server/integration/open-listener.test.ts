@@ -1,18 +1,18 @@
 import { deepEqual, equal, match } from 'node:assert/strict';
-import { mkdtemp, rm, writeFile } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { after, before, suite, test } from 'node:test';
 import type { ByteStream } from '@godwit/transport';
 import { HeldClock } from '@godwit/transport/held-clock';
-import { connectTcp, connectTls, connectUnix, connectWebSocket } from '@godwit/transport/node';
+import { connectTls, connectUnix, connectWebSocket } from '@godwit/transport/node';
 import {
   certificatesMissing,
   sharedCertificates,
   type TestCertificates,
 } from '@godwit/transport/test-certificates';
-import { type Config, defaultConfig, defaultListener } from '../config/config.ts';
-import { Server } from '../server.ts';
+import { type Config, defaultConfig, defaultListener } from '../src/config/config.ts';
+import type { Server } from '../src/server.ts';
+import { ServerSite } from '../src/testing/server-site.ts';
 
 const skip = await certificatesMissing();
 
@@ -40,14 +40,14 @@ async function turn(): Promise<void> {
 }
 
 suite('a server', { skip }, () => {
-  let folder = '';
+  const site = new ServerSite({ after });
+  const { folder } = site;
   let certificates: TestCertificates;
-  const lines: string[] = [];
+  const { lines } = site;
   const clock = new HeldClock();
   let server: Server;
 
   before(async () => {
-    folder = await mkdtemp(join(tmpdir(), 'godwit-listeners-'));
     certificates = await sharedCertificates();
     await writeFile(join(folder, 'ca.crt'), certificates.ca);
     await writeCertificate(certificates.server);
@@ -63,12 +63,8 @@ suite('a server', { skip }, () => {
         { ...common, type: 'unix', path: join(folder, 'a.sock'), mode: '600' },
       ],
     };
-    server = await Server.start(config, { write: line => lines.push(line) }, clock);
+    server = await site.startServer(config, clock);
     await server.log.open();
-  });
-  after(async () => {
-    await server.close();
-    await rm(folder, { recursive: true });
   });
 
   async function writeCertificate(pair: { cert: string; key: string }): Promise<void> {
@@ -144,20 +140,4 @@ suite('a server', { skip }, () => {
     equal(stream.peerCertificate?.commonName, 'noticed');
     equal(server.metrics.certificateReloadsFailed > 0, true);
   });
-});
-
-test('a proxy says who its clients are', async () => {
-  const listeners = [{ ...defaultListener, port: 0, proxyProtocol: ['127.0.0.1'] }];
-  const lines: string[] = [];
-  const config = { ...defaultConfig, listeners };
-  const server = await Server.start(config, { write: line => lines.push(line) });
-  await server.log.open();
-  const stream = await connectTcp({
-    host: '127.0.0.1',
-    port: Number(new URL(server.urls[0]).port),
-  });
-  stream.write(Buffer.from('PROXY TCP4 192.0.2.1 198.51.100.1 56324 1883\r\n'));
-  deepEqual(await connack(stream), [0x20, 0x87], 'it is not local, whatever the proxy is');
-  match(lines.join(''), /anonymous clients must be local.*remoteAddress=192\.0\.2\.1/);
-  await server.close();
 });
