@@ -9,6 +9,7 @@ import { test } from 'node:test';
 import { connect as connectSecure } from 'node:tls';
 import { systemClock } from '@godwit/runtime';
 import { SeededRandom } from '@godwit/testkit';
+import { Fixture } from '@godwit/testkit/fixture';
 import type { ByteStream, StreamHandlers } from '@godwit/transport';
 import { sharedCertificates } from '@godwit/transport/test-certificates';
 import { listenNative, nativeMissing } from '@godwit/transport-linux';
@@ -133,7 +134,8 @@ async function send(
 for (const seed of [1, 2, 3, 4]) {
   const isTls = seed === 4;
   const skip = (isTls ? nativeTlsMissing() : nativeMissing()) ?? false;
-  test(`random traffic over ${isTls ? 'TLS' : 'TCP'}, seed ${seed}`, { skip }, async () => {
+  test(`random traffic over ${isTls ? 'TLS' : 'TCP'}, seed ${seed}`, { skip }, async t => {
+    const fixture = new Fixture(t);
     const keys = isTls ? await sharedCertificates() : undefined;
     const options = {
       host: '127.0.0.1',
@@ -144,11 +146,14 @@ for (const seed of [1, 2, 3, 4]) {
     const before = (await readdir('/proc/self/fd')).length;
     const random = new SeededRandom(seed);
     const echoes: Echo[] = [];
-    const listener = await (isTls ? listenNativeTls : listenNative)(options, stream => {
-      const echo = new Echo(stream, random, echoes);
-      echoes.push(echo);
-      stream.open(echo);
-    });
+    const listener = fixture.own(
+      await (isTls ? listenNativeTls : listenNative)(options, stream => {
+        const echo = new Echo(stream, random, echoes);
+        echoes.push(echo);
+        fixture.defer(() => stream.destroy());
+        stream.open(echo);
+      }),
+    );
     const whole = await Promise.all(
       Array.from({ length: connections }, (_, client) =>
         exchange(listener.port, client, random, keys?.ca),

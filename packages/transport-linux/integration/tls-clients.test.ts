@@ -6,6 +6,7 @@ import { Duplex } from 'node:stream';
 import { suite, type TestContext, test } from 'node:test';
 import { type ConnectionOptions, connect as connectSecure } from 'node:tls';
 import { SeededRandom } from '@godwit/testkit';
+import { Fixture } from '@godwit/testkit/fixture';
 import type { ByteStream } from '@godwit/transport';
 import type { TlsServerOptions } from '@godwit/transport/node';
 import { testCertificates } from '@godwit/transport/test-certificates';
@@ -15,11 +16,12 @@ const host = '127.0.0.1';
 
 /** An echo server. Emits `verdict` for each handshake, and `closed` with each stream's input. */
 async function serve(t: TestContext, { listenTls }: TlsDriver, tls: TlsServerOptions) {
+  const fixture = new Fixture(t);
   const events = new EventEmitter();
   const onHandshakeError = ({ message }: Error): void => void events.emit('verdict', message);
   const echo = (stream: ByteStream): void => {
     let input = '';
-    t.after(() => stream.destroy());
+    fixture.defer(() => stream.destroy());
     stream.open({
       onData(chunk) {
         input += Buffer.from(chunk).toString();
@@ -31,8 +33,7 @@ async function serve(t: TestContext, { listenTls }: TlsDriver, tls: TlsServerOpt
     });
     events.emit('verdict', stream.peerCertificate?.subject ?? 'anonymous');
   };
-  const listener = await listenTls({ host, port: 0, tls, onHandshakeError }, echo);
-  t.after(() => listener.close());
+  const listener = fixture.own(await listenTls({ host, port: 0, tls, onHandshakeError }, echo));
   return { events, listener, port: listener.port };
 }
 

@@ -1,11 +1,11 @@
 /** Whom TLS refuses, and what it withholds from everybody. */
 import { strict as assert } from 'node:assert';
-import { spawn } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
 import { connect, type Socket } from 'node:net';
 import { suite, test } from 'node:test';
 import { connect as connectSecure, type TLSSocket } from 'node:tls';
+import { Fixture } from '@godwit/testkit/fixture';
 import type { ByteStream } from '@godwit/transport';
 import type { TlsCertificate, TlsServerOptions } from '@godwit/transport/node';
 import { connectTls, type TlsListener } from '@godwit/transport/node';
@@ -14,7 +14,7 @@ import { type TlsDriver, tlsDrivers } from './tls-drivers.ts';
 
 const host = '127.0.0.1';
 
-interface Served extends AsyncDisposable {
+interface Served extends Fixture {
   readonly listener: TlsListener;
   readonly errors: string[];
   /** Resolves at the next connection, or to why it was refused. */
@@ -27,7 +27,7 @@ async function served(
   handshakesMax?: number,
 ): Promise<Served> {
   const errors: string[] = [];
-  const streams: ByteStream[] = [];
+  const fixture = new Fixture();
   let settle = (_outcome: ByteStream | string): void => {};
   const onHandshakeError = ({ message }: Error): void => {
     errors.push(message);
@@ -35,21 +35,17 @@ async function served(
   };
   const options = { host, port: 0, tls, handshakesMax, onHandshakeError };
   const listener = await listenTls(options, stream => {
-    streams.push(stream);
+    fixture.defer(() => stream.destroy());
     settle(stream);
   });
-  return {
-    listener,
+  return Object.assign(fixture, {
+    listener: fixture.own(listener),
     errors,
     outcome: () =>
-      new Promise(resolve => {
+      new Promise<ByteStream | string>(resolve => {
         settle = resolve;
       }),
-    async [Symbol.asyncDispose]() {
-      for (const stream of streams) stream.destroy();
-      await listener.close();
-    },
-  };
+  });
 }
 
 for (const { name, listenTls, missing } of tlsDrivers) {
@@ -184,7 +180,7 @@ for (const { name, listenTls, missing } of tlsDrivers) {
       await using at = await served(listenTls, { certificates: [server] });
       const outcome = at.outcome();
       const args = ['s_client', '-tls1_2', '-connect', `${host}:${at.listener.port}`];
-      const client = spawn('openssl', args, { stdio: 'pipe' });
+      const client = at.spawn('openssl', args).process;
       client.stdout.resume();
       client.stderr.setEncoding('utf8');
       let said = '';

@@ -3,14 +3,14 @@ import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { connect as connectPlain } from 'node:net';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Duplex } from 'node:stream';
 import { after, type TestContext, test } from 'node:test';
 import { type ConnectionOptions, connect } from 'node:tls';
 import { systemClock } from '@godwit/runtime';
+import { Fixture } from '@godwit/testkit/fixture';
 import type { NodeTlsOptions } from '@godwit/transport/node';
 import { sharedCertificates } from '@godwit/transport/test-certificates';
 import { type TlsDriver, tlsDrivers } from './tls-drivers.ts';
@@ -19,8 +19,7 @@ const host = '127.0.0.1';
 const skip = tlsDrivers[1].missing;
 const drivers = tlsDrivers.slice(0, 2);
 const versions = ['TLSv1.2', 'TLSv1.3'] as const;
-const folder = mkdtempSync(join(tmpdir(), 'godwit-trust-'));
-after(() => rmSync(folder, { recursive: true }));
+const { folder } = new Fixture({ after });
 
 const read = (name: string): string => readFileSync(join(folder, name), 'utf8');
 const openssl = (line: string): void =>
@@ -79,6 +78,7 @@ async function visitor(
   tls: NodeTlsOptions,
   own: ConnectionOptions = {},
 ): Promise<Visitor> {
+  const fixture = new Fixture(t);
   const { server, ca } = await sharedCertificates();
   let settle = (_verdict: string): void => {};
   const verdict = (): Promise<string> =>
@@ -97,7 +97,7 @@ async function visitor(
     stream.open({ onData: () => stream.end(), onEnd() {}, onDrain() {}, onClose() {} });
     settle('');
   });
-  t.after(close);
+  fixture.defer(close);
   let session: Buffer | undefined;
   const visit = async (more: ConnectionOptions = {}): Promise<string> => {
     const refusal = verdict();
@@ -216,10 +216,12 @@ for (const driver of drivers) {
   });
 
   test(`${driver.name}: a client that gives up is reported`, { skip }, async t => {
+    const fixture = new Fixture(t);
     const { verdict, port } = await visitor(t, driver, { requestCert: false });
     for (const leave of ['end', 'resetAndDestroy'] as const) {
       const reported = verdict();
       const socket = connectPlain(port, host).on('error', () => {});
+      fixture.defer(() => socket.destroy());
       const write = (hello: Buffer): void => void socket.write(hello);
       const client = connect({ socket: new Duplex({ read() {}, write }) });
       await once(socket, 'data');

@@ -5,6 +5,7 @@ import { connect } from 'node:net';
 import { buffer } from 'node:stream/consumers';
 import { suite, test } from 'node:test';
 import { VirtualClock } from '@godwit/testkit';
+import { Fixture } from '@godwit/testkit/fixture';
 import type { ByteStream } from '@godwit/transport';
 import { byteStreamContract, type StreamPair } from '@godwit/transport/contract';
 import { connectWebSocket, listenWebSocket } from '@godwit/transport/node';
@@ -44,29 +45,37 @@ async function visit(
   const received: number[] = [];
   const facts: unknown[] = [];
   let closed: Promise<unknown> | undefined;
+  await using fixture = new Fixture();
   const options = {
     ...{ host, port: 0, messageBytesMax: 100, forwardedFor: [host] },
     allowsOrigin: (origin: string) => origin === 'https://good.example',
     onHandshakeError: ({ message }: Error) => void facts.push(message.split(':')[0]),
   };
-  const listener = await listen(options, stream => {
-    facts.push(stream.kind, stream.remoteAddress, stream.claimedAddress, stream.takeHttpRequest!());
-    const onData = (chunk: Uint8Array): void => {
-      received.push(...chunk);
-      stream.pause();
-      queueMicrotask(() => stream.resume());
-    };
-    closed = new Promise(onClose =>
-      stream.open({ onData, onEnd: () => stream.end(), onDrain() {}, onClose }),
-    );
-  });
+  const listener = fixture.own(
+    await listen(options, stream => {
+      facts.push(
+        stream.kind,
+        stream.remoteAddress,
+        stream.claimedAddress,
+        stream.takeHttpRequest!(),
+      );
+      const onData = (chunk: Uint8Array): void => {
+        received.push(...chunk);
+        stream.pause();
+        queueMicrotask(() => stream.resume());
+      };
+      closed = new Promise(onClose =>
+        stream.open({ onData, onEnd: () => stream.end(), onDrain() {}, onClose }),
+      );
+    }),
+  );
   const socket = connect(listener.port, host);
+  fixture.defer(() => socket.destroy());
   socket.write(head, 'latin1');
   await once(socket, 'readable');
   if (closed) socket.write(Uint8Array.from([...frames, ...frame(0x88, [3, 232])]));
   const bytes = await buffer(socket);
   await closed;
-  await listener.close();
   const status = Number(bytes.toString('latin1', 9, 12));
   const closeStatus = closed ? bytes.readUInt16BE(bytes.length - 2) : 0;
   return { status, closeStatus, answer: closed ? bytes.toString('latin1') : '', received, facts };
@@ -207,7 +216,8 @@ suite('compiled WebSockets', { skip: missing }, async () => {
     assert.deepEqual(received, [1]);
   });
 
-  test('unfinished requests are limited in number and time', async () => {
+  test('unfinished requests are limited in number and time', async t => {
+    const fixture = new Fixture(t);
     const clock = new VirtualClock();
     const errors: string[] = [];
     const onHandshakeError = ({ message }: Error): void => void errors.push(message);
@@ -219,7 +229,9 @@ suite('compiled WebSockets', { skip: missing }, async () => {
       handshakeTimeoutMs: 250,
       onHandshakeError,
     };
-    const { port, close } = await listenNativeWebSocket(options, () => assert.fail('was admitted'));
+    const { port, close } = fixture.own(
+      await listenNativeWebSocket(options, () => assert.fail('was admitted')),
+    );
     const closes = [1, 2].map(() => once(connect(port, host).resume(), 'close'));
     await Promise.race(closes);
     await clock.advance(1000);

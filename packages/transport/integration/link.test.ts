@@ -1,9 +1,7 @@
 import { deepEqual, equal, ok } from 'node:assert/strict';
-import { mkdtemp, rm } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import { suite, test } from 'node:test';
 import { type Clock, systemClock } from '@godwit/runtime';
+import { Fixture } from '@godwit/testkit/fixture';
 import fc from 'fast-check';
 import { ByteQueue } from '../src/link/byte-queue.ts';
 import { encodeFields, FrameKind, writeFrame } from '../src/link/frames.ts';
@@ -45,11 +43,11 @@ contractOver('memory', async () => {
 
 suite('link over a Unix socket', { skip: process.platform === 'win32' }, () => {
   contractOver('a Unix socket', async () => {
-    const folder = await mkdtemp(join(tmpdir(), 'godwit-link-'));
-    const path = join(folder, 'link.sock');
+    const fixture = new Fixture();
+    const path = fixture.path('link.sock');
     const accepted = Promise.withResolvers<ByteStream>();
-    const listener = await listenUnix({ path }, accepted.resolve);
-    const close = () => listener.close().then(() => rm(folder, { recursive: true }));
+    await fixture.setUp(async () => fixture.own(await listenUnix({ path }, accepted.resolve)));
+    const close = () => fixture.close();
     return { near: await connectUnix({ path }), far: await accepted.promise, close };
   });
 });

@@ -3,6 +3,7 @@ import { once } from 'node:events';
 import { type AddressInfo, connect, createServer, type Socket } from 'node:net';
 import { suite, test } from 'node:test';
 import type { Clock } from '@godwit/runtime';
+import { Fixture } from '@godwit/testkit/fixture';
 import { connectTcp } from '../src/socket/tcp-connect.ts';
 import { listenTcp } from '../src/socket/tcp-listener.ts';
 import type { ByteStream } from '../src/stream/byte-stream.ts';
@@ -144,13 +145,13 @@ suite('SOCKS 5', () => {
       ],
     ],
   ] as const) {
-    test(what, async () => {
+    test(what, async t => {
+      const fixture = new Fixture(t);
       // byte by byte, too
       for (const step of [1_000, 1]) {
-        const proxy = await scripted(`socks5://${credentials}`, turns, step);
+        const proxy = fixture.own(await scripted(`socks5://${credentials}`, turns, step));
         await echoed(proxy.url, to);
         assert.deepEqual(proxy.surprises, []);
-        await proxy.close();
       }
     });
   }
@@ -176,8 +177,9 @@ suite('SOCKS 5', () => {
       /more than its answer/,
     ],
   ] as const) {
-    test(`refuses ${what}`, async () => {
-      const proxy = await scripted('socks5://', turns);
+    test(`refuses ${what}`, async t => {
+      const fixture = new Fixture(t);
+      const proxy = fixture.own(await scripted('socks5://', turns));
       const { url } = proxy;
       await assert.rejects(
         connectTcp({ ...target, proxy: url }),
@@ -187,21 +189,20 @@ suite('SOCKS 5', () => {
           return true;
         },
       );
-      await proxy.close();
     });
   }
 
-  test('a wrong password, and a name that is too long', async () => {
+  test('a wrong password, and a name that is too long', async t => {
+    const fixture = new Fixture(t);
     const turns = [
       { hears: bytes`05 02 00 02`, says: bytes`05 02` },
       { hears: bytes`01 01 ${'u'} 01 ${'p'}`, says: bytes`01 01` },
     ];
-    const proxy = await scripted('socks5://u:p@', turns);
+    const proxy = fixture.own(await scripted('socks5://u:p@', turns));
     const refusal = { code: 'EPROXY', message: 'the proxy refuses the user name or password' };
     await assert.rejects(connectTcp({ ...target, proxy: proxy.url }), refusal);
     const endless = { host: 'x'.repeat(256), port: 1, proxy: proxy.url };
     await assert.rejects(connectTcp(endless), { code: 'EPROXY' });
-    await proxy.close();
   });
 });
 
@@ -220,13 +221,13 @@ suite('HTTP CONNECT', () => {
       { host: '::1', port: 1883 },
     ],
   ] as const) {
-    test(what, async () => {
+    test(what, async t => {
+      const fixture = new Fixture(t);
       for (const step of [1_000, 1]) {
         const turns = [{ hears, says: latin1(says) }];
-        const proxy = await scripted(`http://${credentials}`, turns, step);
+        const proxy = fixture.own(await scripted(`http://${credentials}`, turns, step));
         await echoed(proxy.url, to);
         assert.deepEqual(proxy.surprises, []);
-        await proxy.close();
       }
     });
   }
@@ -238,8 +239,11 @@ suite('HTTP CONNECT', () => {
     ['more than its answer', 'HTTP/1.1 200 OK\r\n\r\nx', /more than its answer/],
     ['a hangup', '', /closed the connection/],
   ] as const) {
-    test(`refuses ${what}`, async () => {
-      const proxy = await scripted('http://', [{ hears: connectHead, says: latin1(says) }]);
+    test(`refuses ${what}`, async t => {
+      const fixture = new Fixture(t);
+      const proxy = fixture.own(
+        await scripted('http://', [{ hears: connectHead, says: latin1(says) }]),
+      );
       const { url } = proxy;
       await assert.rejects(
         connectTcp({ ...target, proxy: url }),
@@ -249,17 +253,16 @@ suite('HTTP CONNECT', () => {
           return true;
         },
       );
-      await proxy.close();
     });
   }
 
-  test('does not carry a host that is none', async () => {
-    const proxy = await scripted('http://', []);
+  test('does not carry a host that is none', async t => {
+    const fixture = new Fixture(t);
+    const proxy = fixture.own(await scripted('http://', []));
     for (const name of ['a\r\nX: y', 'a b', '\u00e4']) {
       const options = { host: name, port: 1, proxy: proxy.url };
       await assert.rejects(connectTcp(options), { code: 'EPROXY' });
     }
-    await proxy.close();
   });
 });
 
@@ -296,8 +299,11 @@ suite('a tunnel', () => {
     };
   });
 
-  test('is given up when there is no proxy, no answer, or no sense in it', async () => {
-    const proxy = await scripted('socks5://', [{ hears: new Uint8Array(100), says: granted }]);
+  test('is given up when there is no proxy, no answer, or no sense in it', async t => {
+    const fixture = new Fixture(t);
+    const proxy = fixture.own(
+      await scripted('socks5://', [{ hears: new Uint8Array(100), says: granted }]),
+    );
     const options = { ...target, proxy: proxy.url };
     const clock: Clock = {
       wallMs: () => 0,

@@ -4,6 +4,7 @@ import { once } from 'node:events';
 import { connect, type Socket } from 'node:net';
 import { test } from 'node:test';
 import { connect as connectSecure } from 'node:tls';
+import { Fixture } from '@godwit/testkit/fixture';
 import fc from 'fast-check';
 import type { ByteStream, Listener } from '../src/stream/byte-stream.ts';
 import { HeldClock } from '../src/testing/held-clock.ts';
@@ -57,17 +58,19 @@ function framesOf({ fragments, ping }: Message): Buffer {
   return Buffer.concat(frames);
 }
 
-interface Fixture extends AsyncDisposable {
+interface Served extends AsyncDisposable {
   /** A fresh connection that has been upgraded, and the stream it has become. */
   open(): Promise<{ socket: Socket; stream: ByteStream }>;
 }
 
-async function fixture(certificates?: TestCertificates): Promise<Fixture> {
+async function serve(certificates?: TestCertificates): Promise<Served> {
+  const fixture = new Fixture();
   let accept = (_stream: ByteStream): void => {};
   const tls = certificates === undefined ? undefined : { certificates: [certificates.server] };
-  const listener: Listener = await listenWebSocket(
-    { host, port: 0, messageBytesMax: 4096, ...(tls && { tls }) },
-    stream => accept(stream),
+  const listener: Listener = fixture.own(
+    await listenWebSocket({ host, port: 0, messageBytesMax: 4096, ...(tls && { tls }) }, stream =>
+      accept(fixture.own(stream, () => stream.destroy())),
+    ),
   );
   const { port } = listener;
   return {
@@ -79,11 +82,12 @@ async function fixture(certificates?: TestCertificates): Promise<Fixture> {
         ? connectSecure({ host, port, ca: certificates?.ca })
         : connect(port, host);
       socket.on('error', () => {});
+      fixture.defer(() => socket.destroy());
       socket.resume();
       socket.write(`${request.join('\r\n')}\r\n\r\n`);
       return { socket, stream: await accepted };
     },
-    [Symbol.asyncDispose]: () => listener.close(),
+    [Symbol.asyncDispose]: () => fixture.close(),
   };
 }
 
@@ -119,7 +123,7 @@ for (const [name, own] of [
   const wishes = { skip: name === 'wss' && skip };
 
   test(`${name}: messages in any fragments, cut anywhere, bring their bytes`, wishes, async () => {
-    await using at = await fixture(own);
+    await using at = await serve(own);
     const messages = fc.array(message, { minLength: 1, maxLength: 4 });
     await fc.assert(
       fc.asyncProperty(messages, sizes, async (all, pieces) => {
@@ -138,7 +142,7 @@ for (const [name, own] of [
   });
 
   test(`${name}: what is no frame closes its own connection only`, wishes, async () => {
-    await using at = await fixture(own);
+    await using at = await serve(own);
     const change = fc.tuple(fc.nat(), fc.integer({ min: 1, max: 255 }));
     await fc.assert(
       fc.asyncProperty(
@@ -171,7 +175,7 @@ for (const [name, own] of [
   });
 
   test(`${name}: a message in too many parts ends its connection`, wishes, async () => {
-    await using at = await fixture(own);
+    await using at = await serve(own);
     const { socket, stream } = await at.open();
     const closed = drained(stream);
     const nothing = Buffer.alloc(0);
@@ -181,11 +185,14 @@ for (const [name, own] of [
     socket.destroy();
   });
 
-  test(`${name}: bytes that are no request, and no handshake, are closed`, wishes, async () => {
+  test(`${name}: bytes that are no request, and no handshake, are closed`, wishes, async t => {
+    const fixture = new Fixture(t);
     const clock = new HeldClock();
-    const listening = await listenWebSocket(
-      { host, port: 0, clock, ...(own && { tls: { certificates: [own.server] } }) },
-      () => assert.fail('was let in'),
+    const listening = fixture.own(
+      await listenWebSocket(
+        { host, port: 0, clock, ...(own && { tls: { certificates: [own.server] } }) },
+        () => assert.fail('was let in'),
+      ),
     );
     await fc.assert(
       fc.asyncProperty(fc.uint8Array({ minLength: 1, maxLength: 200 }), async bytes => {
@@ -203,6 +210,5 @@ for (const [name, own] of [
       }),
       { seed, numRuns: 40 },
     );
-    await listening.close();
   });
 }

@@ -1,5 +1,6 @@
 import { strict as assert } from 'node:assert';
 import { test } from 'node:test';
+import { Fixture } from '@godwit/testkit/fixture';
 import { WebSocket } from 'ws';
 import type { ByteStream, StreamHandlers } from '../src/stream/byte-stream.ts';
 import { byteStreamContract, type StreamPair } from '../src/testing/contract.ts';
@@ -42,17 +43,16 @@ async function withWebSocket(
   options: Partial<ListenWebSocketOptions> = {},
 ): Promise<void> {
   const accepted = Promise.withResolvers<ByteStream>();
-  const listener = await listenWebSocket({ host, port: 0, ...options }, accepted.resolve);
+  await using fixture = new Fixture();
+  const listener = fixture.own(
+    await listenWebSocket({ host, port: 0, ...options }, accepted.resolve),
+  );
   const peer = new WebSocket(`ws://${listener.address}/mqtt`, 'mqtt');
+  fixture.defer(() => peer.terminate());
   peer.on('error', () => {});
   const stream = await accepted.promise;
-  try {
-    await run(stream, peer);
-  } finally {
-    stream.destroy();
-    peer.terminate();
-    await listener.close();
-  }
+  fixture.defer(() => stream.destroy());
+  await run(stream, peer);
 }
 
 interface Recording {

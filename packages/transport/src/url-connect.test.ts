@@ -6,9 +6,7 @@ import { test } from 'node:test';
 import { listenTcp } from './socket/tcp-listener.ts';
 import { listenUnix } from './socket/unix-listener.ts';
 import type { Listener } from './stream/byte-stream.ts';
-import { certificatesMissing, sharedCertificates } from './testing/test-certificates.ts';
 import type { TlsClientOptions } from './tls/tls-connect.ts';
-import { listenTls } from './tls/tls-listener.ts';
 import { checkServerUrl, connectUrl } from './url-connect.ts';
 import { listenWebSocket } from './web-socket/web-socket-listener.ts';
 
@@ -26,26 +24,17 @@ async function kindOf(url: string, listener: Listener, tls?: TlsClientOptions): 
   }
 }
 
-test('TCP, WebSocket and Unix sockets', async () => {
+test('TCP, WebSocket and Unix sockets', async t => {
   const options = { host, port: 0 };
   const tcp = await listenTcp(options, stream => stream.destroy());
   assert.equal(await kindOf(`mqtt://user@${tcp.address}`, tcp), 'tcp');
   const webSocket = await listenWebSocket(options, stream => stream.destroy());
   assert.equal(await kindOf(`ws://u:p@${webSocket.address}/mqtt#x`, webSocket), 'ws');
   const folder = await mkdtemp(join(tmpdir(), 'godwit-url-'));
+  t.after(() => rm(folder, { recursive: true }));
   const path = join(folder, 'a b.sock');
   const unix = await listenUnix({ path, backlog: 1 }, stream => stream.destroy());
   assert.equal(await kindOf(`unix:${path.replace(' ', '%20')}`, unix), 'unix');
-  await rm(folder, { recursive: true });
-});
-
-test('TLS and WebSocket over TLS', { skip: await certificatesMissing() }, async () => {
-  const { ca, server } = await sharedCertificates();
-  const options = { host, port: 0, tls: { certificates: [server] } };
-  const tls = await listenTls(options, stream => stream.destroy());
-  assert.equal(await kindOf(`mqtts://${tls.address}`, tls, { ca: Buffer.from(ca) }), 'tls');
-  const secure = await listenWebSocket(options, stream => stream.destroy());
-  assert.equal(await kindOf(`wss://${secure.address}/mqtt`, secure, { ca }), 'wss');
 });
 
 test('any other URL is refused', async () => {

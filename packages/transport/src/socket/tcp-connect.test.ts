@@ -12,7 +12,7 @@ test('a closed port refuses', async () => {
   await assert.rejects(connectTcp({ host, port: listener.port }), { code: 'ECONNREFUSED' });
 });
 
-test('takes no longer than timeoutMs', async () => {
+test('takes no longer than timeoutMs', async t => {
   const delays: number[] = [];
   const clock: Clock = {
     wallMs: () => 0,
@@ -25,15 +25,16 @@ test('takes no longer than timeoutMs', async () => {
     },
   };
   const listener = await listenTcp({ host, port: 0 }, stream => stream.destroy());
+  t.after(() => listener.close());
   await assert.rejects(connectTcp({ host, port: listener.port, timeoutMs: 250, clock }), {
     code: 'ETIMEDOUT',
   });
   assert.deepEqual(delays, [250]);
-  await listener.close();
 });
 
-test('can be given up, before and during the attempt, not after', async () => {
+test('can be given up, before and during the attempt, not after', async t => {
   const listener = await listenTcp({ host, port: 0 }, stream => stream.destroy());
+  t.after(() => listener.close());
   const options = { host, port: listener.port };
   const reason = new Error('enough');
   await assert.rejects(connectTcp({ ...options, signal: AbortSignal.abort(reason) }), {
@@ -46,7 +47,7 @@ test('can be given up, before and during the attempt, not after', async () => {
   await assert.rejects(attempt, { code: 'ABORT_ERR' });
   const after = new AbortController();
   const stream = await connectTcp({ ...options, signal: after.signal });
+  t.after(() => stream.destroy());
   after.abort();
   stream.destroy();
-  await listener.close();
 });

@@ -25,13 +25,16 @@ suite('unix', { skip: process.platform === 'win32' }, () => {
     return { near, far: await accepted.promise, close: () => listener.close() };
   });
 
-  test('has the permissions that were asked for, and takes its file away', async () => {
+  test('has the permissions that were asked for, and takes its file away', async t => {
     const accepted = Promise.withResolvers<ByteStream>();
     const listener = await listenUnix({ path, mode: 0o600 }, accepted.resolve);
+    t.after(() => listener.close());
     assert.deepEqual([listener.address, listener.port], [path, 0]);
     assert.equal((await stat(path)).mode & 0o777, 0o600);
     const near = await connectUnix({ path });
+    t.after(() => near.destroy());
     const far = await accepted.promise;
+    t.after(() => far.destroy());
     assert.deepEqual([far.kind, far.remoteAddress, far.remotePort], ['unix', `unix:${path}`, 0]);
     near.destroy();
     far.destroy();
@@ -40,8 +43,9 @@ suite('unix', { skip: process.platform === 'win32' }, () => {
     await assert.rejects(connectUnix({ path }), { code: 'ENOENT' });
   });
 
-  test('is taken while somebody listens, and free when they have left it behind', async () => {
+  test('is taken while somebody listens, and free when they have left it behind', async t => {
     const listener = await listenUnix({ path }, stream => stream.destroy());
+    t.after(() => listener.close());
     await assert.rejects(
       listenUnix({ path }, () => {}),
       { code: 'EADDRINUSE' },

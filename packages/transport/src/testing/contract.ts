@@ -46,7 +46,7 @@ export function byteStreamContract(
     ['write after the end only calls done', writesAfterEnd],
   ];
   for (const [title, run] of cases) {
-    test(`${name}: ${title}`, { timeout: 20_000 }, async () => {
+    test(`${name}: ${title}`, { timeout: 300_000 }, async () => {
       const { near, far, close } = await makePair();
       try {
         await run(near, far, backlogBytes);

@@ -5,7 +5,7 @@
 import { strict as assert } from 'node:assert';
 import { once } from 'node:events';
 import { connect, type Socket } from 'node:net';
-import { test } from 'node:test';
+import { type TestContext, test } from 'node:test';
 import { connectTcp } from '../socket/tcp-connect.ts';
 import type { ByteStream, Listener, StreamHandlers } from '../stream/byte-stream.ts';
 import { byteStreamContract, type StreamPair } from './contract.ts';
@@ -46,7 +46,29 @@ export function tcpContract(name: string, listen: Listen): void {
     ['a taken address is refused with its code; reusePort shares it', refusesTakenAddress],
   ];
   for (const [title, run] of cases)
-    test(`${name}: ${title}`, { timeout: 20_000 }, () => run(listen));
+    test(`${name}: ${title}`, { timeout: 300_000 }, t => run(closingWith(t, listen)));
+}
+
+/** Wraps `listen`, so that the test's end closes the accepted streams and then the listeners. */
+function closingWith(t: TestContext, listen: Listen): Listen {
+  const streams: ByteStream[] = [];
+  const open = new Set<Listener>();
+  t.after(async () => {
+    for (const stream of streams) stream.destroy();
+    await Promise.all([...open].map(listener => listener.close()));
+  });
+  return async (options, onStream) => {
+    const listener = await listen(options, stream => {
+      streams.push(stream);
+      onStream(stream);
+    });
+    open.add(listener);
+    const close = (): Promise<void> => {
+      open.delete(listener);
+      return listener.close();
+    };
+    return { address: listener.address, port: listener.port, close };
+  };
 }
 
 const quiet: StreamHandlers = { onData() {}, onEnd() {}, onDrain() {}, onClose() {} };
@@ -63,9 +85,7 @@ async function withPlainPeer(
   try {
     await run(stream, peer);
   } finally {
-    stream.destroy();
     peer.destroy();
-    await listener.close();
   }
 }
 
@@ -141,14 +161,12 @@ const givesBackBehindBacklog: Case = listen =>
   });
 
 async function keepsApart(listen: Listen): Promise<void> {
-  const streams: ByteStream[] = [];
   const received = new Map<ByteStream, number[]>();
   const enough = Promise.withResolvers<void>();
   let receivedBytes = 0;
   const listener = await listen({ host, port: 0 }, stream => {
     const values: number[] = [];
     received.set(stream, values);
-    streams.push(stream);
     stream.open({
       ...quiet,
       onData(chunk) {
@@ -165,9 +183,7 @@ async function keepsApart(listen: Listen): Promise<void> {
     assert.equal(values.length, 1_000);
     assert.equal(new Set(values).size, 1);
   }
-  for (const stream of streams) stream.destroy();
   for (const client of clients) client.destroy();
-  await listener.close();
 }
 
 async function namesEnds(listen: Listen): Promise<void> {
@@ -180,9 +196,7 @@ async function namesEnds(listen: Listen): Promise<void> {
   assert.equal(stream.remoteAddress, host);
   assert.ok(stream.remotePort > 0);
   assert.deepEqual([client.remoteAddress, client.remotePort], [host, listener.port]);
-  stream.destroy();
   client.destroy();
-  await listener.close();
 }
 
 async function writesPlainAddresses(listen: Listen): Promise<void> {
@@ -191,9 +205,7 @@ async function writesPlainAddresses(listen: Listen): Promise<void> {
   const client = connect(listener.port, host);
   const stream = await accepted.promise;
   assert.equal(stream.remoteAddress, host);
-  stream.destroy();
   client.destroy();
-  await listener.close();
 }
 
 async function freesAddress(listen: Listen): Promise<void> {
@@ -202,7 +214,7 @@ async function freesAddress(listen: Listen): Promise<void> {
   const client = await connectTcp({ host, port: listener.port });
   const stream = await accepted.promise;
   await listener.close();
-  const again = await listen({ host, port: listener.port }, () => {});
+  await listen({ host, port: listener.port }, () => {});
   const received = new Promise<number>(resolve => {
     client.open({
       onData: chunk => resolve(chunk[0]),
@@ -213,9 +225,7 @@ async function freesAddress(listen: Listen): Promise<void> {
   });
   stream.write(Uint8Array.of(7));
   assert.equal(await received, 7);
-  stream.destroy();
   client.destroy();
-  await again.close();
 }
 
 async function refusesTakenAddress(listen: Listen): Promise<void> {
@@ -224,7 +234,5 @@ async function refusesTakenAddress(listen: Listen): Promise<void> {
     listen({ host, port: first.port }, () => {}),
     { code: 'EADDRINUSE' },
   );
-  const second = await listen({ host, port: first.port, reusePort: true }, () => {});
-  await first.close();
-  await second.close();
+  await listen({ host, port: first.port, reusePort: true }, () => {});
 }

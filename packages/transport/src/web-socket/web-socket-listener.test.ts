@@ -99,13 +99,17 @@ test('asks whether an origin may connect, where there is one', () => {
   });
 });
 
-test('close frees the address, drops who has not asked yet and leaves open streams alone', async () => {
+test('close frees the address, drops who has not asked yet and leaves open streams alone', async t => {
   const accepted = Promise.withResolvers<ByteStream>();
   const listener = await listenWebSocket({ host, port: 0 }, accepted.resolve);
+  t.after(() => listener.close());
   const { port } = listener;
   const near = await connectWebSocket({ url: `ws://${host}:${port}/mqtt` });
+  t.after(() => near.destroy());
   const far = await accepted.promise;
+  t.after(() => far.destroy());
   const begun = connect(port, host).resume();
+  t.after(() => begun.destroy());
   begun.write('GET /mqtt HTTP/1.1\r\n');
   await once(begun, 'connect');
   await ask(port, '/', {});

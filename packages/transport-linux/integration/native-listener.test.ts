@@ -1,7 +1,7 @@
 import { test } from 'node:test';
 import { tcpContract } from '@godwit/transport/tcp-contract';
-import { nativeMissing } from './load-sockets.ts';
-import { listenNative } from './native-listener.ts';
+import { nativeMissing } from '../src/load-sockets.ts';
+import { listenNative } from '../src/native-listener.ts';
 
 const missing = nativeMissing();
 

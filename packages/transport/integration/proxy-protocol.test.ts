@@ -1,25 +1,24 @@
 /** PROXY headers on every kind of listener, over real sockets. */
 import { strict as assert } from 'node:assert';
 import { once } from 'node:events';
-import { mkdtemp, rm } from 'node:fs/promises';
 import { connect, type Socket } from 'node:net';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, before, suite, test } from 'node:test';
 import { connect as connectSecure } from 'node:tls';
+import { Fixture } from '@godwit/testkit/fixture';
 import { WebSocket } from 'ws';
-import type { ByteStream, Listener } from '../stream/byte-stream.ts';
-import { HeldClock } from '../testing/held-clock.ts';
+import type { ArrivalOptions } from '../src/socket/pending-handshakes.ts';
+import { listenTcp } from '../src/socket/tcp-listener.ts';
+import { listenUnix } from '../src/socket/unix-listener.ts';
+import type { ByteStream, Listener } from '../src/stream/byte-stream.ts';
+import { HeldClock } from '../src/testing/held-clock.ts';
 import {
   certificatesMissing,
   sharedCertificates,
   type TestCertificates,
-} from '../testing/test-certificates.ts';
-import { listenTls } from '../tls/tls-listener.ts';
-import { listenWebSocket } from '../web-socket/web-socket-listener.ts';
-import type { ArrivalOptions } from './pending-handshakes.ts';
-import { listenTcp } from './tcp-listener.ts';
-import { listenUnix } from './unix-listener.ts';
+} from '../src/testing/test-certificates.ts';
+import { listenTls } from '../src/tls/tls-listener.ts';
+import { listenWebSocket } from '../src/web-socket/web-socket-listener.ts';
 
 const host = '127.0.0.1';
 const line = Buffer.from('PROXY TCP4 192.0.2.1 198.51.100.1 56324 1883\r\n');
@@ -71,30 +70,25 @@ async function withListener(
   options: ArrivalOptions,
   run: (listener: Listener, accepted: Promise<ByteStream>, errors: string[]) => Promise<void>,
 ): Promise<void> {
-  const streams: ByteStream[] = [];
   const accepted = Promise.withResolvers<ByteStream>();
   const errors: string[] = [];
   const onHandshakeError = ({ message }: Error): void => void errors.push(message);
-  const listener = await listen({ proxyProtocol, onHandshakeError, ...options }, stream => {
-    streams.push(stream);
-    accepted.resolve(stream);
-  });
-  try {
-    await run(listener, accepted.promise, errors);
-  } finally {
-    for (const stream of streams) stream.destroy();
-    await listener.close();
-  }
+  await using fixture = new Fixture();
+  const listener = fixture.own(
+    await listen({ proxyProtocol, onHandshakeError, ...options }, stream => {
+      fixture.defer(() => stream.destroy());
+      accepted.resolve(stream);
+    }),
+  );
+  await run(listener, accepted.promise, errors);
 }
 
 suite('PROXY protocol', { skip: await certificatesMissing() }, () => {
   let certificates: TestCertificates;
-  let folder = '';
+  const { folder } = new Fixture({ after });
   before(async () => {
     certificates = await sharedCertificates();
-    folder = await mkdtemp(join(tmpdir(), 'godwit-proxy-'));
   });
-  after(() => rm(folder, { recursive: true }));
 
   const listenSecure: Listen = (options, onStream) =>
     listenTls(

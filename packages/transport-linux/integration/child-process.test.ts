@@ -3,8 +3,9 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { test } from 'node:test';
 import { systemClock } from '@godwit/runtime';
+import { Fixture } from '@godwit/testkit/fixture';
 import type { ByteStream } from '@godwit/transport';
-import { attachSocket, nativeMissing, socketPair } from './index.ts';
+import { attachSocket, nativeMissing, socketPair } from '../src/index.ts';
 
 function opened(fd: number, onEvent: (event: string) => void = () => {}): ByteStream {
   const stream = attachSocket({ fd, remoteAddress: '', remotePort: 0 });
@@ -21,9 +22,14 @@ function opened(fd: number, onEvent: (event: string) => void = () => {}): ByteSt
 test("a closed socket that a child process holds does not disturb its number's next owner", {
   skip: nativeMissing() ?? false,
 }, async t => {
+  const fixture = new Fixture(t);
   const old = socketPair();
   const child = spawn('cat', { stdio: ['pipe', 'ignore', 'ignore', old[0]] });
-  t.after(() => child.stdin!.end());
+  const exited = once(child, 'close');
+  fixture.defer(() => {
+    child.stdin!.end();
+    return exited;
+  });
   await once(child, 'spawn');
   for (const stream of old.map(fd => opened(fd))) stream.destroy();
   // The system hands out the lowest free numbers, which may be lower than those just closed.
@@ -31,7 +37,7 @@ test("a closed socket that a child process holds does not disturb its number's n
   while (!fds.includes(old[0])) fds.push(...socketPair());
   const first = Promise.withResolvers<string>();
   const streams = fds.map(fd => opened(fd, fd === old[0] ? first.resolve : undefined));
-  t.after(() => {
+  fixture.defer(() => {
     for (const stream of streams) stream.destroy();
   });
   for (let turn = 0; turn < 3; turn += 1) await new Promise<void>(done => systemClock.defer(done));

@@ -4,8 +4,15 @@ import { once } from 'node:events';
 import { stat } from 'node:fs/promises';
 import { test } from 'node:test';
 import { systemClock } from '@godwit/runtime';
+import { Fixture } from '@godwit/testkit/fixture';
 import { tcpContract } from '@godwit/transport/tcp-contract';
-import { attachSocket, dedicateThread, listenNative, nativeMissing, socketPair } from './index.ts';
+import {
+  attachSocket,
+  dedicateThread,
+  listenNative,
+  nativeMissing,
+  socketPair,
+} from '../src/index.ts';
 
 const skip = nativeMissing() ?? false;
 const isDedicated = dedicateThread();
@@ -18,13 +25,14 @@ for (const [pairs, bytes] of [
   [8, 65_536],
 ]) {
   test(`Node gets its turn beside ${pairs} endless echoes of ${bytes} B`, { skip }, async t => {
+    const fixture = new Fixture(t);
     equal(isDedicated, true);
     for (const fd of Array.from({ length: pairs }, socketPair).flat()) {
       const stream = attachSocket({ fd, remoteAddress: '', remotePort: 0 });
       const onData = (chunk: Uint8Array) => stream.write(chunk.slice());
       stream.open({ onData, onEnd() {}, onDrain() {}, onClose() {} });
       stream.write(new Uint8Array(bytes));
-      t.after(() => stream.destroy());
+      fixture.defer(() => stream.destroy());
     }
     await new Promise<void>(done => systemClock.after(1, done));
     await new Promise<void>(done => systemClock.defer(done));
@@ -37,7 +45,7 @@ for (const [pairs, bytes] of [
 
 test('a dedicated thread sleeps while it listens, and ends with its listener', { skip }, () => {
   const program = `
-    import { dedicateThread, listenNative } from '${import.meta.resolve('./index.ts')}';
+    import { dedicateThread, listenNative } from '${import.meta.resolve('../src/index.ts')}';
     const listener = await listenNative({ host: '127.0.0.1', port: 0 }, () => {});
     const turns = () => performance.nodeTiming.uvMetricsInfo.loopCount;
     const [isDedicated, before] = [dedicateThread(), turns()];
