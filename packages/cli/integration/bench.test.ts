@@ -1,13 +1,13 @@
 /** `godwit bench` against a real server: a short run of each mode. */
 
 import { deepEqual, equal, match, ok } from 'node:assert/strict';
-import { mkdtemp, readFile, rm } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { after, before, suite, test } from 'node:test';
 import type { Report } from '@godwit/bench';
 import type { Server } from '@godwit/server';
 import { until } from '@godwit/testkit';
+import { Fixture } from '@godwit/testkit/fixture';
 import type { Outcome } from '@godwit/testkit/program';
 import { godwit, startServer } from './harness.ts';
 
@@ -16,14 +16,10 @@ const short = ['-d', '0.3', '--warmup', '0.1'];
 suite('godwit bench', { timeout: 900_000 }, () => {
   let server: Server;
   let port = '';
-  let folder = '';
+  const shared = new Fixture({ after });
+  const { folder } = shared;
   before(async () => {
-    [server, port] = await startServer();
-    folder = await mkdtemp(join(tmpdir(), 'godwit-bench-'));
-  });
-  after(async () => {
-    await server.close();
-    await rm(folder, { recursive: true });
+    [server, port] = await startServer(shared);
   });
 
   const bench = (...args: readonly string[]): Promise<Outcome> =>

@@ -2,38 +2,34 @@
 
 import { deepEqual, equal, match } from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
-import { mkdtemp, rm, writeFile } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { after, before, suite, test } from 'node:test';
-import { defaultConfig, type Server } from '@godwit/server';
+import { defaultConfig } from '@godwit/server';
+import { Fixture } from '@godwit/testkit/fixture';
 import { Program } from '@godwit/testkit/program';
 import { godwit, launcher, startServer } from './harness.ts';
 
 const timeout = 300_000;
 
 suite('godwit pub and sub', { timeout }, () => {
-  let server: Server;
   let port = '';
-  let folder = '';
+  const shared = new Fixture({ after });
+  const { folder } = shared;
   before(async () => {
-    [server, port] = await startServer();
-    folder = await mkdtemp(join(tmpdir(), 'godwit-cli-'));
-  });
-  after(async () => {
-    await server.close();
-    await rm(folder, { recursive: true });
+    [, port] = await startServer(shared);
   });
 
   const pub = (...args: readonly string[]): Program => godwit('pub', '-p', port, ...args);
   const sub = (...args: readonly string[]): Program =>
     godwit('sub', '-p', port, '-d', '-W', '120', ...args);
 
-  test('every source of a payload, byte by byte', async () => {
+  test('every source of a payload, byte by byte', async t => {
+    const fixture = new Fixture(t);
     const bytes = Buffer.of(0, 255, 10, 13, 0xc3);
     const file = join(folder, 'payload');
     await writeFile(file, bytes);
-    const receiving = sub('-t', 'source', '-q', '1', '-C', '7', '-F', '%x');
+    const receiving = fixture.own(sub('-t', 'source', '-q', '1', '-C', '7', '-F', '%x'));
     await receiving.says(/subscribed/);
     const send = async (input: string | Uint8Array, ...args: string[]): Promise<void> => {
       const { code, stderr } = await pub('-t', 'source', '-q', '1', ...args).input(input).outcome;
@@ -49,9 +45,10 @@ suite('godwit pub and sub', { timeout }, () => {
     deepEqual([code, stdout.split('\n')], [0, [...expected, '']]);
   });
 
-  test('many lines, in order', async () => {
+  test('many lines, in order', async t => {
+    const fixture = new Fixture(t);
     const lines = Array.from({ length: 5_000 }, (_, at) => `line ${at}\n`).join('');
-    const receiving = sub('-t', 'lines', '-q', '2', '-C', '5000');
+    const receiving = fixture.own(sub('-t', 'lines', '-q', '2', '-C', '5000'));
     await receiving.says(/subscribed/);
     equal((await pub('-t', 'lines', '-q', '2', '-l').input(lines).outcome).code, 0);
     equal((await receiving.outcome).stdout, lines);
@@ -68,11 +65,12 @@ suite('godwit pub and sub', { timeout }, () => {
     equal((await sub('-i', 'reader', '-c', '-x', '0', '-U', 'session', '-E').outcome).code, 0);
   });
 
-  test('retained messages: -R, --retained-only, -T, -n to clear', async () => {
+  test('retained messages: -R, --retained-only, -T, -n to clear', async t => {
+    const fixture = new Fixture(t);
     for (const topic of ['kept/a', 'kept/b']) await pub('-t', topic, '-m', topic, '-r').outcome;
-    const only = sub('-t', 'kept/#', '--retained-only', '-T', 'kept/b');
+    const only = fixture.own(sub('-t', 'kept/#', '--retained-only', '-T', 'kept/b'));
     await only.says(/subscribed/);
-    const fresh = sub('-t', 'kept/#', '-R', '-C', '1');
+    const fresh = fixture.own(sub('-t', 'kept/#', '-R', '-C', '1'));
     await fresh.says(/subscribed/);
     await pub('-t', 'kept/c', '-m', 'new').outcome;
     equal((await only.outcome).stdout, 'kept/a\n');
@@ -81,15 +79,16 @@ suite('godwit pub and sub', { timeout }, () => {
     equal((await sub('-t', 'kept/#', '-C', '1', '-N').outcome).stdout, 'kept/b');
   });
 
-  test('the will of one that is killed is published, of one that is stopped it is not', async () => {
-    const watching = sub('-t', 'will', '-C', '2');
+  test('the will of one that is killed is published, of one that is stopped it is not', async t => {
+    const fixture = new Fixture(t);
+    const watching = fixture.own(sub('-t', 'will', '-C', '2'));
     await watching.says(/subscribed/);
     const will = ['--will-topic', 'will', '--will-qos', '1', '--will-payload'];
-    const stopped = sub('-t', 'x', ...will, 'stopped');
+    const stopped = fixture.own(sub('-t', 'x', ...will, 'stopped'));
     await stopped.says(/subscribed/);
     stopped.kill('SIGINT');
     equal((await stopped.outcome).code, 0);
-    const killed = sub('-t', 'x', ...will, 'killed');
+    const killed = fixture.own(sub('-t', 'x', ...will, 'killed'));
     await killed.says(/subscribed/);
     killed.kill('SIGKILL');
     await killed.outcome;
@@ -108,8 +107,9 @@ suite('godwit pub and sub', { timeout }, () => {
     deepEqual(message, { ...expected, properties: {} });
   });
 
-  test('a reader that stops reading ends it', async () => {
-    const receiving = sub('-t', 'pipe');
+  test('a reader that stops reading ends it', async t => {
+    const fixture = new Fixture(t);
+    const receiving = fixture.own(sub('-t', 'pipe'));
     await receiving.says(/subscribed/);
     receiving.process.stdout?.destroy();
     await pub('-t', 'pipe', '-m', 'x').outcome;
@@ -118,8 +118,9 @@ suite('godwit pub and sub', { timeout }, () => {
 });
 
 suite('exit codes', { timeout }, () => {
-  test('output that nobody reads to its end is no failure', async () => {
-    const running = godwit('bench', '--help');
+  test('output that nobody reads to its end is no failure', async t => {
+    const fixture = new Fixture(t);
+    const running = fixture.own(godwit('bench', '--help'));
     running.process.stdout?.destroy();
     const { code, stderr } = await running.outcome;
     deepEqual([code, stderr], [0, '']);
@@ -130,27 +131,24 @@ suite('exit codes', { timeout }, () => {
     return [code, stderr];
   };
 
-  test('what the server refuses ends with its reason code', async () => {
-    const [server, port] = await startServer({
+  test('what the server refuses ends with its reason code', async t => {
+    const fixture = new Fixture(t);
+    const [, port] = await startServer(fixture, {
       limits: { ...defaultConfig.limits, topicLevelsMax: 2, retainedMessagesMax: 0 },
     });
-    try {
-      deepEqual(await outcomeOf(godwit('pub', '-p', port, '-t', 'a/b/c', '-m', '', '-q', '1')), [
-        0x90,
-        'godwit pub: the server disconnected: 0x90, topic name invalid\n',
-      ]);
-      deepEqual(await outcomeOf(godwit('pub', '-p', port, '-t', 'a', '-m', 'x', '-q', '1', '-r')), [
-        0x97,
-        'godwit pub: the server refused the message: 0x97, quota exceeded\n',
-      ]);
-      deepEqual(await outcomeOf(godwit('sub', '-p', port, '-t', 'a/b/c')), [
-        0x8f,
-        'godwit sub: the server refused a/b/c: 0x8F, topic filter invalid\n',
-      ]);
-      deepEqual(await outcomeOf(godwit('sub', '-p', port, '-t', 'a/b/c', '--quiet')), [0x8f, '']);
-    } finally {
-      await server.close();
-    }
+    deepEqual(await outcomeOf(godwit('pub', '-p', port, '-t', 'a/b/c', '-m', '', '-q', '1')), [
+      0x90,
+      'godwit pub: the server disconnected: 0x90, topic name invalid\n',
+    ]);
+    deepEqual(await outcomeOf(godwit('pub', '-p', port, '-t', 'a', '-m', 'x', '-q', '1', '-r')), [
+      0x97,
+      'godwit pub: the server refused the message: 0x97, quota exceeded\n',
+    ]);
+    deepEqual(await outcomeOf(godwit('sub', '-p', port, '-t', 'a/b/c')), [
+      0x8f,
+      'godwit sub: the server refused a/b/c: 0x8F, topic filter invalid\n',
+    ]);
+    deepEqual(await outcomeOf(godwit('sub', '-p', port, '-t', 'a/b/c', '--quiet')), [0x8f, '']);
   });
 
   test('what cannot work ends with 1, and one line', async () => {
@@ -183,12 +181,13 @@ suite('godwit serve', { timeout }, () => {
     return url ?? `nothing: ${chunk}`;
   }
 
-  test('listens on loopback, serves, and stops in order', async () => {
-    const serving = godwit('serve', '--port', '0');
+  test('listens on loopback, serves, and stops in order', async t => {
+    const fixture = new Fixture(t);
+    const serving = fixture.own(godwit('serve', '--port', '0'));
     const url = await urlOf(serving);
     match(url, /^mqtt:\/\/127\.0\.0\.1:\d+$/);
     equal((await godwit('pub', '-L', `${url}/a`, '-m', 'x', '-q', '1').outcome).code, 0);
-    const receiving = godwit('sub', '-L', `${url}/a`, '-d', '--no-reconnect');
+    const receiving = fixture.own(godwit('sub', '-L', `${url}/a`, '-d', '--no-reconnect'));
     await receiving.says(/subscribed/);
     serving.kill('SIGTERM');
     // A signal repeated by a parent process must not force the exit.
@@ -201,24 +200,24 @@ suite('godwit serve', { timeout }, () => {
     match(left.stderr, /server shutting down/);
   });
 
-  test('says that its port is taken', async () => {
-    const [server, port] = await startServer();
+  test('says that its port is taken', async t => {
+    const fixture = new Fixture(t);
+    const [, port] = await startServer(fixture);
     const { code, stderr } = await godwit('serve', '--port', port).outcome;
-    await server.close();
     const message = `cannot listen on 127.0.0.1, port ${port}: another program listens there; stop it (often mosquitto or the godwit service), or choose another port`;
     deepEqual([code, stderr], [1, `godwit serve: ${message}\n`]);
   });
 
-  test('lists every fault of its configuration', async () => {
-    const folder = await mkdtemp(join(tmpdir(), 'godwit-serve-'));
+  test('lists every fault of its configuration', async t => {
+    const fixture = new Fixture(t);
+    const { folder } = fixture;
     const file = join(folder, 'godwit.toml');
     await writeFile(file, '[limits]\nreceiveMaximum = 0\n\n[log]\nlevle = "debug"\n');
     const args = [launcher, 'serve', '-c', file, '--set', 'log.format=xml'];
-    const serving = new Program(process.execPath, args, {
+    const serving = fixture.spawn(process.execPath, args, {
       env: { GODWIT__LIMITS__MAXIMUM_QOS: '3' },
     });
     const { code, stderr } = await serving.outcome;
-    await rm(folder, { recursive: true });
     equal(code, 1);
     deepEqual(stderr.replaceAll(`${folder}/`, '').trimEnd().split('\n').toSorted(), [
       'godwit serve: --set log.format=xml: log.format is "xml"; expected "pretty" or "json"',
@@ -228,10 +227,11 @@ suite('godwit serve', { timeout }, () => {
     ]);
   });
 
-  test('a data directory is for one server at a time, and outlives it', async () => {
-    const folder = await mkdtemp(join(tmpdir(), 'godwit-data-'));
+  test('a data directory is for one server at a time, and outlives it', async t => {
+    const fixture = new Fixture(t);
+    const { folder } = fixture;
     const serve = (): Program => godwit('serve', '--port', '0', '--data-dir', folder);
-    const first = serve();
+    const first = fixture.own(serve());
     const { port } = new URL(await urlOf(first));
     const { code, stderr } = await serve().outcome;
     equal(code, 1);
@@ -240,14 +240,13 @@ suite('godwit serve', { timeout }, () => {
     equal((await godwit('pub', ...kept, '-r', '-m', 'still here').outcome).code, 0);
     first.kill('SIGKILL');
     await first.outcome;
-    const second = serve();
+    const second = fixture.own(serve());
     const again = new URL(await urlOf(second)).port;
     const { stdout } = await godwit('sub', '-p', again, '-t', 'kept', '-C', '1', '-W', '120')
       .outcome;
     equal(stdout, 'still here\n');
     second.kill('SIGTERM');
     equal((await second.outcome).code, 0);
-    await rm(folder, { recursive: true });
   });
 });
 
@@ -257,12 +256,13 @@ suite('launcher', { timeout }, () => {
     return /^v(18|20|22)\./.test(stdout ?? '');
   });
 
-  test('on an old Node, runs on the one that npm brought', { skip: !system }, async () => {
+  test('on an old Node, runs on the one that npm brought', { skip: !system }, async t => {
+    const fixture = new Fixture(t);
     const run = (...args: readonly string[]): Program =>
       new Program(system ?? '', [launcher, ...args]);
     match((await run('--version').outcome).stdout, /^godwit \d/);
     equal((await run('brew').outcome).code, 1);
-    const serving = run('serve', '--port', '0');
+    const serving = fixture.own(run('serve', '--port', '0'));
     await new Promise(resolve => serving.process.stdout?.once('data', resolve));
     serving.kill('SIGTERM');
     equal((await serving.outcome).code, 0);

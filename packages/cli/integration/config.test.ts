@@ -1,20 +1,14 @@
 /** `godwit config` and SIGHUP, as a shell sees them. */
 import { doesNotMatch, equal, match } from 'node:assert/strict';
-import { appendFile, mkdtemp, rm, writeFile } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { appendFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { after, before, suite, test } from 'node:test';
+import { after, suite, test } from 'node:test';
+import { Fixture } from '@godwit/testkit/fixture';
 import { godwit } from './harness.ts';
 
 suite('godwit config', () => {
-  let folder = '';
-  let file = '';
-
-  before(async () => {
-    folder = await mkdtemp(join(tmpdir(), 'godwit-config-'));
-    file = join(folder, 'godwit.toml');
-  });
-  after(() => rm(folder, { recursive: true }));
+  const { folder } = new Fixture({ after });
+  const file = join(folder, 'godwit.toml');
 
   test('checks, prints and compares', async () => {
     await writeFile(file, '[limits]\ninflightMax = 0\n');
@@ -32,9 +26,9 @@ suite('godwit config', () => {
   });
 
   test('SIGHUP has a server read its file again; one with faults changes nothing', async t => {
+    const fixture = new Fixture(t);
     await writeFile(file, '[[listeners]]\nport = 0\n[limits]\ninflightMax = 5\n');
-    const serving = godwit('serve', '--config', file);
-    t.after(() => serving.kill('SIGKILL'));
+    const serving = fixture.own(godwit('serve', '--config', file));
     await new Promise(done => serving.process.stdout?.once('data', done));
     await writeFile(file, '[[listeners]]\nport = 0\n[limits]\ninflightMax = 0\n');
     serving.kill('SIGHUP');
@@ -47,11 +41,11 @@ suite('godwit config', () => {
   });
 
   test('the log does not report success for a rule file that was ignored', async t => {
+    const fixture = new Fixture(t);
     const acl = join(folder, 'acl');
     await writeFile(acl, 'topic a/#\n');
     await writeFile(file, `[[listeners]]\nport = 0\n[acl]\nmosquittoFile = '${acl}'\n`);
-    const serving = godwit('serve', '--config', file);
-    t.after(() => serving.kill('SIGKILL'));
+    const serving = fixture.own(godwit('serve', '--config', file));
     await new Promise(done => serving.process.stdout?.once('data', done));
     await appendFile(acl, 'topic a#\n');
     await serving.says(/users or rules stay as they were/);

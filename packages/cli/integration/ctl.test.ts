@@ -1,34 +1,30 @@
 /** `godwit ctl` against a server, as a shell sees it. */
 
 import { deepEqual, equal, match } from 'node:assert/strict';
-import { mkdtemp, rm, writeFile } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { after, before, suite, test } from 'node:test';
 import { argon2Hash } from '@godwit/auth';
 import { systemClock } from '@godwit/runtime';
 import { defaultConfig, type Server } from '@godwit/server';
+import { Fixture } from '@godwit/testkit/fixture';
 import type { Outcome } from '@godwit/testkit/program';
 import { godwit, startServer } from './harness.ts';
 
 suite('godwit ctl', { timeout: 900_000 }, () => {
   let server: Server;
   let port = '';
-  let folder = '';
+  const shared = new Fixture({ after });
+  const { folder } = shared;
   let tokenFile = '';
   before(async () => {
-    folder = await mkdtemp(join(tmpdir(), 'godwit-ctl-'));
     tokenFile = join(folder, 'token');
     await writeFile(tokenFile, 'a-token-of-16-or-more\n');
     const tokens = [{ name: 'all', file: tokenFile, scopes: ['read', 'write'] as const }];
     const passwordHash = await argon2Hash('open', { memoryKiB: 8, passes: 1 });
     const users = [{ name: 'anna', passwordHash, scopes: ['read', 'write'] as const }];
     const admin = { ...defaultConfig.admin, port: 0, tokens, users };
-    [server, port] = await startServer({ admin });
-  });
-  after(async () => {
-    await server.close();
-    await rm(folder, { recursive: true });
+    [server, port] = await startServer(shared, { admin });
   });
 
   const ctl = (...args: readonly string[]): Promise<Outcome> => {
@@ -37,8 +33,9 @@ suite('godwit ctl', { timeout: 900_000 }, () => {
     return godwit('ctl', command, ...where, ...rest).outcome;
   };
 
-  test('lists, shows, publishes and kicks', async () => {
-    const subscriber = godwit('sub', '-p', port, '-i', 'one/1', '-t', 'a', '-d');
+  test('lists, shows, publishes and kicks', async t => {
+    const fixture = new Fixture(t);
+    const subscriber = fixture.own(godwit('sub', '-p', port, '-i', 'one/1', '-t', 'a', '-d'));
     await subscriber.says(/subscribed/);
     match((await ctl('clients')).stdout, /^CLIENTID .*\none\/1 +true +127\.0\.0\.1 /);
     match((await ctl('client', 'one/1')).stdout, /"isConnected": true/);
@@ -56,8 +53,9 @@ suite('godwit ctl', { timeout: 900_000 }, () => {
     match(again.stderr, /404, There is no such thing: there is no session/);
   });
 
-  test('sets attributes, bans, explains and shows bounds', async () => {
-    const subscriber = godwit('sub', '-p', port, '-i', 'two', '-t', 'a', '-d');
+  test('sets attributes, bans, explains and shows bounds', async t => {
+    const fixture = new Fixture(t);
+    const subscriber = fixture.own(godwit('sub', '-p', port, '-i', 'two', '-t', 'a', '-d'));
     await subscriber.says(/subscribed/);
     equal((await ctl('set', 'two', 'site=north', 'preferred.language=zh')).code, 0);
     equal((await ctl('set', 'two', 'site=')).code, 0);
@@ -104,12 +102,15 @@ suite('godwit ctl', { timeout: 900_000 }, () => {
     match(stdout, /^connections \d+ {2}sessions \d+ .*dropped\/s \d+ .*\n$/);
   });
 
-  test('people sign in by their passwords', async () => {
+  test('people sign in by their passwords', async t => {
+    const fixture = new Fixture(t);
     const args = ['--url', server.adminUrl ?? '', '--user', 'anna'];
-    const publish = godwit('ctl', 'publish', 'b', 'text', '--retain', ...args).input('open\n');
+    const publish = fixture.own(
+      godwit('ctl', 'publish', 'b', 'text', '--retain', ...args).input('open\n'),
+    );
     equal((await publish.outcome).code, 0);
     match((await ctl('audit')).stdout, / anna .* POST +.*logout +204\n.* anna .*messages +200\n/);
-    const wrong = godwit('ctl', 'status', ...args).input('shut\n');
+    const wrong = fixture.own(godwit('ctl', 'status', ...args).input('shut\n'));
     match((await wrong.outcome).stderr, /401, .*name or password is wrong/);
   });
 

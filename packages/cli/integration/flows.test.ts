@@ -1,10 +1,9 @@
 /** Flows as an operator meets them: `godwit serve` with a webhook, `flow test`, `ctl` and a backup. */
 import { deepEqual, doesNotMatch, equal, match } from 'node:assert/strict';
 import { once } from 'node:events';
-import { cp, mkdtemp, rm, writeFile } from 'node:fs/promises';
+import { cp, rm, writeFile } from 'node:fs/promises';
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Readable } from 'node:stream';
 import { text } from 'node:stream/consumers';
@@ -13,6 +12,7 @@ import type { FlowStatus } from '@godwit/flows';
 import { systemClock } from '@godwit/runtime';
 import { readConfig, Server } from '@godwit/server';
 import { exportStore, importStore } from '@godwit/server/data';
+import { Fixture } from '@godwit/testkit/fixture';
 import { godwit } from './harness.ts';
 
 const hot = `
@@ -37,7 +37,8 @@ suite('flows of a server', { timeout: 900_000 }, () => {
     response.writeHead(isKnown ? 204 : 401).end();
   };
   const webhook = createServer((request, response) => void answer(request, response));
-  let folder = '';
+  const shared = new Fixture({ after });
+  const { folder } = shared;
   let log = '';
   let server: Server;
 
@@ -57,7 +58,9 @@ ${flows}`,
     const write = (line: string): void => {
       log += line;
     };
-    server = await Server.start(await readConfig({ file: path('godwit.toml') }), { write });
+    server = shared.own(
+      await Server.start(await readConfig({ file: path('godwit.toml') }), { write }),
+    );
     await server.log.open();
   };
   const ctl = async (...args: string[]): Promise<string> => {
@@ -87,16 +90,11 @@ ${flows}`,
   const drained = (): Promise<void> => until(flow => flow.waitingMessages === 0);
 
   before(async () => {
-    folder = await mkdtemp(join(tmpdir(), 'godwit-flows-'));
     await once(webhook.listen(0, '127.0.0.1'), 'listening');
+    shared.defer(() => webhook.close().closeAllConnections());
     await writeFile(path('token'), `\ufeff${token}\r\n`);
     await configure('');
     await start();
-  });
-  after(async () => {
-    await server.close();
-    webhook.close().closeAllConnections();
-    await rm(folder, { recursive: true });
   });
 
   test('a reload starts the first flow, and a faulty one changes nothing', async () => {
@@ -166,12 +164,12 @@ ${flows}`,
   });
 
   test('SIGTERM during a hanging write ends with code 0 and loses nothing', async t => {
+    const fixture = new Fixture(t);
     await server.flows!.close();
     await publish('{"value": 83}');
     await server.close();
     isHanging = true;
-    const serving = godwit('serve', '-c', path('godwit.toml'));
-    t.after(() => serving.kill('SIGKILL'));
+    const serving = fixture.own(godwit('serve', '-c', path('godwit.toml')));
     await once(webhook, 'request');
     serving.kill('SIGTERM');
     equal((await serving.outcome).code, 0);

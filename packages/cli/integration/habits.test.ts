@@ -1,21 +1,22 @@
 /** What people type without reading the manual, and what they are told when it is wrong. */
 import { deepEqual, doesNotMatch, equal, match } from 'node:assert/strict';
-import { mkdirSync, mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, before, suite, test } from 'node:test';
 import { argon2Hash, withUser } from '@godwit/auth';
 import { connect } from '@godwit/client/node';
 import { loadConfig, Server } from '@godwit/server';
+import { Fixture } from '@godwit/testkit/fixture';
 import { freePort } from '@godwit/testkit/free-port';
 import { type Outcome, Program } from '@godwit/testkit/program';
 import { sharedCertificates } from '@godwit/transport/test-certificates';
 import { findLocalBroker } from '../src/ctl/admin-access.ts';
 import { launcher } from './harness.ts';
 
-const folder = mkdtempSync(join(tmpdir(), 'godwit-habits-'));
+const shared = new Fixture({ after });
+const { folder } = shared;
 const credentials = { username: 'ada', password: 'secret' };
 let server: Server;
 /** Values for the `@name` words of a command line. */
@@ -45,13 +46,9 @@ before(async () => {
     authenticators = [{ type = "password", file = "${folder}/users" }]
     admin = { port = 0, users = [{ name = "ada", passwordHash = "${hash}", scopes = ["read", "write"] }] }`,
   );
-  server = await Server.start(await loadConfig({ file }), process.stderr);
+  server = shared.own(await Server.start(await loadConfig({ file }), process.stderr));
   const [plain, tls, ws] = server.urls.map(url => new URL(url).port);
   Object.assign(words, { plain, tls, ws, admin: server.adminUrl, folder, free: await freePort() });
-});
-after(async () => {
-  await server.close();
-  rmSync(folder, { recursive: true });
 });
 
 suite('the likeliest mistakes name the next step', { concurrency: 2, timeout: 600_000 }, () => {
@@ -125,9 +122,10 @@ suite('habits', { timeout: 600_000 }, () => {
   });
 
   test('a local broker is found behind a port that another program has', async t => {
+    const fixture = new Fixture(t);
     const other = createServer((_, response) => response.writeHead(404).end('not found'));
     await new Promise<void>(resolve => other.listen(0, '127.0.0.1', resolve));
-    t.after(() => other.close());
+    fixture.defer(() => other.close());
     const ports = [(other.address() as AddressInfo).port, Number(new URL(words.admin).port)];
     equal(await findLocalBroker(ports), words.admin);
   });

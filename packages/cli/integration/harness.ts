@@ -3,6 +3,7 @@
 import { spawnSync } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
 import { type Config, defaultConfig, Server } from '@godwit/server';
+import type { Fixture } from '@godwit/testkit/fixture';
 import { Program } from '@godwit/testkit/program';
 
 export const launcher: string = fileURLToPath(new URL('../bin/godwit.js', import.meta.url));
@@ -11,8 +12,11 @@ export function godwit(...args: readonly string[]): Program {
   return new Program(process.execPath, [launcher, ...args]);
 }
 
-/** A server on a port of its own, without a log. */
-export async function startServer(changes: Partial<Config> = {}): Promise<[Server, port: string]> {
+/** Starts a server on a free port, without a log. The fixture closes it. */
+export async function startServer(
+  fixture: Fixture,
+  changes: Partial<Config> = {},
+): Promise<[Server, port: string]> {
   const [listener] = defaultConfig.listeners;
   const server = await Server.start(
     {
@@ -23,7 +27,7 @@ export async function startServer(changes: Partial<Config> = {}): Promise<[Serve
     },
     process.stderr,
   );
-  return [server, new URL(server.urls[0]).port];
+  return [fixture.own(server), new URL(server.urls[0]).port];
 }
 
 /** Why tests with this program cannot run, if they cannot; on a CI machine they have to. */

@@ -1,11 +1,11 @@
 /** Migrates a typical Home Assistant setup from Mosquitto and checks its traffic. */
 
 import { deepEqual, match } from 'node:assert/strict';
-import { mkdir, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { mkdir, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { after, before, suite, test } from 'node:test';
-import { loadConfig, type Server } from '@godwit/server';
+import { loadConfig } from '@godwit/server';
+import { Fixture } from '@godwit/testkit/fixture';
 import { type Outcome, Program } from '@godwit/testkit/program';
 import { godwit, lacks, startServer } from './harness.ts';
 
@@ -26,8 +26,8 @@ protocol websockets
 `;
 
 suite('a house', { skip: lacks('mosquitto_passwd'), timeout: 900_000 }, () => {
-  let folder = '';
-  let server: Server;
+  const shared = new Fixture({ after });
+  const { folder } = shared;
   let port = '';
   const as = (user: string, password: string): string[] => [
     ...['-p', port, '-V', '311', '-u', user, '-P', password],
@@ -35,17 +35,12 @@ suite('a house', { skip: lacks('mosquitto_passwd'), timeout: 900_000 }, () => {
   const pub = (...args: string[]): Promise<Outcome> => new Program('mosquitto_pub', args).outcome;
 
   before(async () => {
-    folder = await mkdtemp(join(tmpdir(), 'godwit-house-'));
     await mkdir(join(folder, 'conf.d'));
     await writeFile(join(folder, 'mosquitto.conf'), debian(folder));
     await writeFile(join(folder, 'conf.d/house.conf'), own(folder));
     const passwords = join(folder, 'passwd');
     await new Program('mosquitto_passwd', ['-c', '-b', passwords, 'homeassistant', 'a']).outcome;
     await new Program('mosquitto_passwd', ['-b', passwords, 'zigbee2mqtt', 'b']).outcome;
-  });
-  after(async () => {
-    await server?.close();
-    await rm(folder, { recursive: true });
   });
 
   test('its configuration is taken over', async () => {
@@ -63,7 +58,7 @@ suite('a house', { skip: lacks('mosquitto_passwd'), timeout: 900_000 }, () => {
       ],
     );
     const listeners = loaded.listeners.map(listener => ({ ...listener, port: 0 }));
-    [server, port] = await startServer({ ...loaded, listeners });
+    [, port] = await startServer(shared, { ...loaded, listeners });
   });
 
   test('devices are found whenever Home Assistant comes', async () => {

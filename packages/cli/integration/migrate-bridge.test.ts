@@ -2,11 +2,12 @@
 
 import { deepEqual, doesNotMatch, equal } from 'node:assert/strict';
 import { EventEmitter, once } from 'node:events';
-import { mkdtemp, readFile, rm, stat, writeFile } from 'node:fs/promises';
-import { hostname, tmpdir } from 'node:os';
+import { readFile, stat, writeFile } from 'node:fs/promises';
+import { hostname } from 'node:os';
 import { join } from 'node:path';
-import { type TestContext, test } from 'node:test';
+import { test } from 'node:test';
 import { loadConfig } from '@godwit/server';
+import { Fixture } from '@godwit/testkit/fixture';
 import { startMosquitto } from '@godwit/testkit/mosquitto';
 import { Program } from '@godwit/testkit/program';
 import { godwit, lacks, startServer } from './harness.ts';
@@ -20,12 +21,11 @@ interface Side {
   publish(topic: string, payload: string): Promise<unknown>;
 }
 
-function watch(t: TestContext, port: number | string): Side {
+function watch(fixture: Fixture, port: number | string): Side {
   const address = ['-h', '127.0.0.1', '-p', `${port}`];
-  const subscriber = new Program('mosquitto_sub', [...address, '-v', '-t', '#', '-t', state]);
+  const subscriber = fixture.spawn('mosquitto_sub', [...address, '-v', '-t', '#', '-t', state]);
   const changes = new EventEmitter();
   let output = '';
-  t.after(() => subscriber.kill('SIGKILL'));
   subscriber.process.stdout!.on('data', chunk => {
     output += chunk;
     changes.emit('change');
@@ -40,8 +40,8 @@ function watch(t: TestContext, port: number | string): Side {
   };
 }
 
-async function migrated(t: TestContext, settings: string[]): Promise<string> {
-  const folder = await mkdtemp(join(tmpdir(), 'godwit-bridge-'));
+async function migrated(fixture: Fixture, settings: string[]): Promise<string> {
+  const { folder } = fixture;
   const [conf, file, data] = ['mosquitto.conf', 'godwit.toml', 'data'].map(name =>
     join(folder, name),
   );
@@ -59,14 +59,13 @@ async function migrated(t: TestContext, settings: string[]): Promise<string> {
   doesNotMatch(stdout + (await readFile(file, 'utf8')), /s3cret|Without equivalent/);
   equal((await stat(join(folder, 'cloud.password'))).mode & 0o777, 0o600);
   const { storage, remotes, flows } = await loadConfig({ file });
-  const [server, port] = await startServer({ storage, remotes, flows });
-  t.after(() => server.close().then(() => rm(folder, { recursive: true })));
+  const [, port] = await startServer(fixture, { storage, remotes, flows });
   return port;
 }
 
-async function original(t: TestContext, settings: string[]): Promise<number> {
+async function original(fixture: Fixture, settings: string[]): Promise<number> {
   const mosquitto = await startMosquitto({ settings });
-  t.after(() => mosquitto.stop('SIGKILL'));
+  fixture.defer(() => mosquitto.stop('SIGKILL'));
   return mosquitto.port;
 }
 
@@ -75,8 +74,9 @@ for (const start of [original, migrated]) {
     skip: lacks('mosquitto'),
     timeout: 900_000,
   }, async t => {
-    await using cloud = await startMosquitto();
-    const port = await start(t, [
+    const fixture = new Fixture(t);
+    const cloud = fixture.own(await startMosquitto());
+    const port = await start(fixture, [
       ...[
         'connection cloud',
         `address 127.0.0.1:${cloud.port}`,
@@ -85,9 +85,9 @@ for (const start of [original, migrated]) {
       ],
       ...['topic # both 1 home/ site7/', 'topic "" in 1 clock time'],
     ]);
-    const here = watch(t, port);
+    const here = watch(fixture, port);
     await here.sees(`${state} 1`);
-    const there = watch(t, cloud.port);
+    const there = watch(fixture, cloud.port);
     await there.sees(`${state} 1`);
     for (const round of ['1', '2']) {
       await here.publish('home/up', round);

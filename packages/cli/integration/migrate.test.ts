@@ -1,15 +1,16 @@
 /** `godwit migrate mosquitto` with what a real Mosquitto has saved, in every state of a message. */
 
 import { deepEqual, equal, match, ok } from 'node:assert/strict';
-import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
-import { tmpdir, userInfo } from 'node:os';
+import { readFile, writeFile } from 'node:fs/promises';
+import { userInfo } from 'node:os';
 import { join } from 'node:path';
 import { after, before, suite, test } from 'node:test';
 import { PacketType } from '@godwit/protocol';
 import { systemClock } from '@godwit/runtime';
-import { loadConfig, type Server } from '@godwit/server';
+import { loadConfig } from '@godwit/server';
 import { migrateMosquitto } from '@godwit/server/data';
 import { RawClient, SeededRandom } from '@godwit/testkit';
+import { Fixture } from '@godwit/testkit/fixture';
 import { type Mosquitto, startMosquitto } from '@godwit/testkit/mosquitto';
 import { type Outcome, Program } from '@godwit/testkit/program';
 import { connectTcp } from '@godwit/transport/node';
@@ -34,10 +35,10 @@ async function raw(port: string, clientId: string, isNew = false): Promise<RawCl
 }
 
 suite('godwit migrate mosquitto', { skip: lacks('mosquitto'), timeout }, () => {
-  let folder = '';
+  const shared = new Fixture({ after });
+  const { folder } = shared;
   let port = '';
   let mosquitto: Mosquitto;
-  let server: Server;
 
   const pub = async (...args: readonly string[]): Promise<void> => {
     const { code, stderr } = await new Program('mosquitto_pub', ['-p', port, ...args]).outcome;
@@ -47,16 +48,10 @@ suite('godwit migrate mosquitto', { skip: lacks('mosquitto'), timeout }, () => {
     new Program('mosquitto_sub', ['-p', port, '-W', '120', ...args]);
 
   before(async () => {
-    folder = await mkdtemp(join(tmpdir(), 'godwit-migrate-'));
-    mosquitto = await startMosquitto({ folder, settings: settings() });
+    mosquitto = shared.own(await startMosquitto({ folder, settings: settings() }));
     port = `${mosquitto.port}`;
     await fillMosquitto();
     await mosquitto.stop();
-  });
-  after(async () => {
-    await mosquitto?.stop('SIGKILL');
-    await server?.close();
-    await rm(folder, { recursive: true });
   });
 
   const settings = (): string[] => [
@@ -169,7 +164,7 @@ suite('godwit migrate mosquitto', { skip: lacks('mosquitto'), timeout }, () => {
     match(again.stderr, /godwit.toml is there already/);
     equal(loaded.storage.dataDir, join(folder, 'data'));
     const listeners = [{ ...loaded.listeners[0], port: 0 }];
-    [server, port] = await startServer({ ...loaded, listeners, log: silent });
+    [, port] = await startServer(shared, { ...loaded, listeners, log: silent });
   });
 
   test('users have their passwords and rules', async () => {

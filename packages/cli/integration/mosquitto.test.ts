@@ -2,19 +2,18 @@
 
 import { deepEqual, equal } from 'node:assert/strict';
 import { after, before, suite, test } from 'node:test';
-import type { Server } from '@godwit/server';
+import { Fixture } from '@godwit/testkit/fixture';
 import { Program } from '@godwit/testkit/program';
 import { godwit, lacks, startServer } from './harness.ts';
 
 const timeout = 30_000;
 
 suite('with Mosquitto', { skip: lacks('mosquitto_sub'), timeout }, () => {
-  let server: Server;
+  const shared = new Fixture({ after });
   let port = '';
   before(async () => {
-    [server, port] = await startServer();
+    [, port] = await startServer(shared);
   });
-  after(() => server.close());
 
   const publisher = (...args: readonly string[]): Program =>
     new Program('mosquitto_pub', ['-p', port, '-V', '5', ...args]);
@@ -34,10 +33,11 @@ suite('with Mosquitto', { skip: lacks('mosquitto_sub'), timeout }, () => {
       deepEqual([code, stdout], [0, `${topic} hé 2 1\n`]);
     });
 
-    test(`mosquitto_pub to godwit sub, version ${version}`, async () => {
+    test(`mosquitto_pub to godwit sub, version ${version}`, async t => {
+      const fixture = new Fixture(t);
       const topic = `from-mosquitto/${version}`;
       const args = ['-t', `${topic}/#`, '-V', version, '-C', '3', '-q', '2', '-F', '%t %p %q'];
-      const receiving = sub(...args);
+      const receiving = fixture.own(sub(...args));
       await receiving.says(/subscribed/);
       for (const qos of ['0', '1', '2']) {
         await publisher('-V', version, '-t', `${topic}/${qos}`, '-m', 'x', '-q', qos).outcome;

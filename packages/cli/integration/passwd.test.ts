@@ -1,19 +1,14 @@
 /** `godwit passwd` as scripts use it. */
 import { deepEqual, equal, match } from 'node:assert/strict';
-import { mkdtemp, readFile, rm, stat, writeFile } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { readFile, stat, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { after, before, suite, test } from 'node:test';
+import { after, suite, test } from 'node:test';
+import { Fixture } from '@godwit/testkit/fixture';
 import { godwit } from './harness.ts';
 
 suite('godwit passwd', { timeout: 900_000 }, () => {
-  let folder = '';
-  let users = '';
-  before(async () => {
-    folder = await mkdtemp(join(tmpdir(), 'godwit-passwd-'));
-    users = join(folder, 'users');
-  });
-  after(() => rm(folder, { recursive: true }));
+  const { folder } = new Fixture({ after });
+  const users = join(folder, 'users');
 
   async function passwd(input: string, ...args: readonly string[]): Promise<[number, string]> {
     const { code, stderr } = await godwit('passwd', ...args).input(input).outcome;

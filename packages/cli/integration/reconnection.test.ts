@@ -2,24 +2,21 @@
 import { equal, match } from 'node:assert/strict';
 import { test } from 'node:test';
 import { defaultConfig } from '@godwit/server';
+import { Fixture } from '@godwit/testkit/fixture';
 import { godwit, startServer } from './harness.ts';
 
 test('sub subscribes again, and pub -l sends the line that it read meanwhile', async t => {
-  const [first, port] = await startServer();
+  const fixture = new Fixture(t);
+  const [first, port] = await startServer(fixture);
   const args = ['-h', '127.0.0.1', '-p', port, '-t', 'reading', '-q', '1', '-d'];
-  const sub = godwit('sub', ...args, '-C', '1');
-  const pub = godwit('pub', ...args, '-l', '-r', '-V', '311');
-  t.after(() => {
-    sub.kill('SIGKILL');
-    pub.kill('SIGKILL');
-  });
+  const sub = fixture.own(godwit('sub', ...args, '-C', '1'));
+  const pub = fixture.own(godwit('pub', ...args, '-l', '-r', '-V', '311'));
   await Promise.all([sub.says(/subscribed/), pub.says(/connected/)]);
   await first.close();
   await pub.says(/reconnecting/);
   pub.input('during the outage\n');
   const listeners = [{ ...defaultConfig.listeners[0], port: Number(port) }];
-  const [second] = await startServer({ listeners });
-  t.after(() => second.close());
+  await startServer(fixture, { listeners });
   equal((await pub.outcome).code, 0);
   const { code, stdout, stderr } = await sub.outcome;
   equal(code, 0);
@@ -28,9 +25,11 @@ test('sub subscribes again, and pub -l sends the line that it read meanwhile', a
 });
 
 test('sub ends when another client takes its session over', async t => {
-  const [server, port] = await startServer();
-  t.after(() => server.close());
-  const sub = godwit('sub', '-h', '127.0.0.1', '-p', port, '-t', 'a', '-i', 'script', '-d');
+  const fixture = new Fixture(t);
+  const [server, port] = await startServer(fixture);
+  const sub = fixture.own(
+    godwit('sub', '-h', '127.0.0.1', '-p', port, '-t', 'a', '-i', 'script', '-d'),
+  );
   await sub.says(/subscribed/);
   server.broker.disconnect('script', { reasonCode: 0x8e });
   equal((await sub.outcome).code, 0x8e);

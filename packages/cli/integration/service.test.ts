@@ -1,17 +1,17 @@
 /** A server as a service: what systemd hears of it, its unit file and its image, and how it ends. */
 
 import { deepEqual, equal, match, ok } from 'node:assert/strict';
-import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { appendFile, copyFile, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
-import { type AddressInfo, connect, createServer } from 'node:net';
-import { tmpdir } from 'node:os';
+import { appendFile, copyFile, readFile, writeFile } from 'node:fs/promises';
+import { connect } from 'node:net';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
-import { after, before, suite, type TestContext, test } from 'node:test';
+import { after, before, suite, test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { systemClock } from '@godwit/runtime';
 import { defaultConfig } from '@godwit/server';
+import { Fixture } from '@godwit/testkit/fixture';
+import { freePort } from '@godwit/testkit/free-port';
 import { Program } from '@godwit/testkit/program';
 import { godwit, lacks, launcher, startServer } from './harness.ts';
 
@@ -38,9 +38,11 @@ async function urlOf(serving: Program): Promise<string> {
 }
 
 /** Stands in for systemd: opens a notification socket and checks its messages. */
-async function manager(t: TestContext, path: string): Promise<(expected: string) => Promise<void>> {
-  const python = spawn('/usr/bin/python3', ['-c', printDatagrams, path]);
-  t.after(() => python.kill('SIGKILL'));
+async function manager(
+  fixture: Fixture,
+  path: string,
+): Promise<(expected: string) => Promise<void>> {
+  const python = fixture.spawn('/usr/bin/python3', ['-c', printDatagrams, path]).process;
   const lines = createInterface({ input: python.stdout })[Symbol.asyncIterator]();
   await lines.next();
   return async expected => {
@@ -56,27 +58,25 @@ async function manager(t: TestContext, path: string): Promise<(expected: string)
 }
 
 suite('under systemd', { timeout }, () => {
-  let folder = '';
+  const { folder } = new Fixture({ after });
   before(async () => {
-    folder = await mkdtemp(join(tmpdir(), 'godwit-service-'));
     await writeFile(join(folder, 'godwit.toml'), '[[listeners]]\nport = 0\n');
   });
-  after(() => rm(folder, { recursive: true }));
 
   test('hears of start, life, reload and stop', {
     skip: lacks('systemd-notify') || lacks('python3'),
   }, async t => {
+    const fixture = new Fixture(t);
     const path = join(folder, 'notify');
-    const says = await manager(t, path);
+    const says = await manager(fixture, path);
     const [, command = ''] = /^ExecStart=\S+ (.*)$/m.exec(await readFile(unit, 'utf8')) ?? [];
     const args = command
       .replace('/etc/godwit', folder)
       .replace('$' + '{STATE_DIRECTORY}', join(folder, 'data'));
     const environment = { NOTIFY_SOCKET: path, WATCHDOG_USEC: '1000000' };
-    const serving = new Program(process.execPath, [launcher, ...args.split(' ')], {
+    const serving = fixture.spawn(process.execPath, [launcher, ...args.split(' ')], {
       env: environment,
     });
-    t.after(() => serving.kill('SIGKILL'));
     await says('READY=1\nSTATUS=listening on mqtt://127.0.0.1:');
     await says('WATCHDOG=1');
     serving.kill('SIGHUP');
@@ -109,29 +109,26 @@ suite('under systemd', { timeout }, () => {
   });
 
   test('goes on where nobody can be told', async t => {
+    const fixture = new Fixture(t);
     const environment = { NOTIFY_SOCKET: join(folder, 'nobody'), PATH: '' };
     const args = [launcher, 'serve', '--port', '0'];
-    const serving = new Program(process.execPath, args, { env: environment });
-    t.after(() => serving.kill('SIGKILL'));
+    const serving = fixture.spawn(process.execPath, args, { env: environment });
     await serving.says(/WARN {2}cannot tell the service manager .*systemd-notify ENOENT/);
     serving.kill('SIGTERM');
     equal((await serving.outcome).code, 0);
   });
 
   test('takes over a socket', { skip: lacks('systemd-socket-activate') }, async t => {
+    const fixture = new Fixture(t);
     const file = join(folder, 'activated.toml');
     await writeFile(file, '[[listeners]]\nfd = 3\n');
-    const free = createServer().listen(0, '127.0.0.1');
-    await once(free, 'listening');
-    const { port } = free.address() as AddressInfo;
-    await new Promise(done => free.close(done));
+    const port = await freePort();
     const url = `mqtt://127.0.0.1:${port}`;
     const args = [process.execPath, launcher, 'serve', '--config', file];
-    const serving = new Program('systemd-socket-activate', ['-l', `127.0.0.1:${port}`, ...args]);
-    t.after(() => serving.kill('SIGKILL'));
+    const serving = fixture.spawn('systemd-socket-activate', ['-l', `127.0.0.1:${port}`, ...args]);
     await serving.says(/Listening on/);
     // This connection activates the server and waits in the socket's backlog.
-    const probing = godwit('probe', url, '--timeout', '20');
+    const probing = fixture.own(godwit('probe', url, '--timeout', '20'));
     equal(await urlOf(serving), url);
     equal((await probing.outcome).code, 0);
     serving.kill('SIGTERM');
@@ -165,8 +162,8 @@ test('what the image runs: a server, and whether it lives', {
   timeout,
   skip: process.platform !== 'linux' && 'the image is for Linux',
 }, async t => {
-  const folder = await mkdtemp(join(tmpdir(), 'godwit-image-'));
-  t.after(() => rm(folder, { recursive: true }));
+  const fixture = new Fixture(t);
+  const { folder } = fixture;
   const text = await readFile(dockerfile, 'utf8');
   const [, start = '[]'] = /^CMD (.*)$/m.exec(text) ?? [];
   const [, check = 'false'] = /^ {2}CMD (.*)$/m.exec(text) ?? [];
@@ -176,10 +173,9 @@ test('what the image runs: a server, and whether it lives', {
     (await new Program('sh', ['-c', check], { env: environment }).outcome).code;
   equal(await health(), 1);
   const local = ['--host', '127.0.0.1', '--port', '0'];
-  const serving = new Program(process.execPath, [launcher, ...args, ...local], {
+  const serving = fixture.spawn(process.execPath, [launcher, ...args, ...local], {
     env: environment,
   });
-  t.after(() => serving.kill('SIGKILL'));
   const probe = ['probe', await urlOf(serving), '--refused-ok', '--quiet', '--timeout', '30'];
   await serving.says(/To add the first user/);
   equal(await health(), 0);
@@ -192,10 +188,10 @@ test('what the image runs: a server, and whether it lives', {
 const noProc = process.platform === 'linux' ? false : 'there is no /proc';
 
 test('a server gives Node options, unless its owner has', { timeout, skip: noProc }, async t => {
+  const fixture = new Fixture(t);
   const optionsOf = async (environment: Record<string, string>): Promise<string[]> => {
     const args = [launcher, 'serve', '--port', '0'];
-    const serving = new Program(process.execPath, args, { env: environment });
-    t.after(() => serving.kill('SIGKILL'));
+    const serving = fixture.spawn(process.execPath, args, { env: environment });
     await urlOf(serving);
     const line = await readFile(`/proc/${serving.process.pid}/cmdline`, 'latin1');
     serving.kill('SIGTERM');
@@ -213,8 +209,8 @@ test('a server gives Node options, unless its owner has', { timeout, skip: noPro
 
 suite('godwit probe', { timeout }, () => {
   test('0 when the server lets us in, 1 and why when it does not', async t => {
-    const [open, port] = await startServer();
-    t.after(() => open.close());
+    const fixture = new Fixture(t);
+    const [, port] = await startServer(fixture);
     const url = `mqtt://127.0.0.1:${port}`;
     match((await godwit('probe', url).outcome).stdout, /^mqtt:\S+ let us in in \d+ ms\n$/);
     equal((await godwit('probe', '-h', '127.0.0.1', '-p', port).outcome).code, 0);
@@ -229,9 +225,9 @@ suite('godwit probe', { timeout }, () => {
   });
 
   test('to be refused is 1, or 0 with --refused-ok', async t => {
+    const fixture = new Fixture(t);
     const auth = { ...defaultConfig.auth, allowAnonymous: 'never' } as const;
-    const [closed, port] = await startServer({ auth });
-    t.after(() => closed.close());
+    const [, port] = await startServer(fixture, { auth });
     const url = `mqtt://127.0.0.1:${port}`;
     const { code, stderr } = await godwit('probe', url).outcome;
     equal(code, 1);
@@ -242,10 +238,10 @@ suite('godwit probe', { timeout }, () => {
   });
 
   test('a server that says nothing is given up', async t => {
-    const [server, port] = await startServer({
+    const fixture = new Fixture(t);
+    const [, port] = await startServer(fixture, {
       listeners: [{ ...defaultConfig.listeners[0], port: 0, proxyProtocol: ['127.0.0.1'] }],
     });
-    t.after(() => server.close());
     const args = ['--timeout', '0.2', '--refused-ok'];
     equal((await godwit('probe', `mqtt://127.0.0.1:${port}`, ...args).outcome).code, 1);
   });
@@ -253,15 +249,14 @@ suite('godwit probe', { timeout }, () => {
 
 suite('the end of godwit serve', { timeout }, () => {
   test('sends clients to another server, since a reload', async t => {
-    const folder = await mkdtemp(join(tmpdir(), 'godwit-end-'));
-    t.after(() => rm(folder, { recursive: true }));
+    const fixture = new Fixture(t);
+    const { folder } = fixture;
     const file = join(folder, 'godwit.toml');
     await writeFile(file, '[[listeners]]\nport = 0\n');
-    const serving = godwit('serve', '--config', file);
-    t.after(() => serving.kill('SIGKILL'));
+    const serving = fixture.own(godwit('serve', '--config', file));
     const url = await urlOf(serving);
-    const five = godwit('sub', '-L', `${url}/a`, '-d', '--no-reconnect');
-    const four = godwit('sub', '-L', `${url}/a`, '-d', '--no-reconnect', '-V', '311');
+    const five = fixture.own(godwit('sub', '-L', `${url}/a`, '-d', '--no-reconnect'));
+    const four = fixture.own(godwit('sub', '-L', `${url}/a`, '-d', '--no-reconnect', '-V', '311'));
     await five.says(/subscribed/);
     await four.says(/subscribed/);
     await writeFile(
@@ -279,12 +274,12 @@ suite('the end of godwit serve', { timeout }, () => {
   });
 
   test('waits for those who do not go, unless it is told again', async t => {
+    const fixture = new Fixture(t);
     const args = ['--port', '0', '--set', 'limits.closeGraceMs=3600000'];
-    const serving = godwit('serve', ...args);
-    t.after(() => serving.kill('SIGKILL'));
+    const serving = fixture.own(godwit('serve', ...args));
     const { hostname, port } = new URL(await urlOf(serving));
     const staying = connect({ host: hostname, port: Number(port), allowHalfOpen: true });
-    t.after(() => staying.destroy());
+    fixture.defer(() => staying.destroy());
     staying.on('error', () => {});
     staying.write(connectPacket);
     await once(staying, 'data');

@@ -1,21 +1,20 @@
 /** Signals that reach `godwit serve` while it starts and while it runs. */
 import { doesNotMatch, equal } from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
-import { mkdtemp, open, rm, writeFile } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { open, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { Fixture } from '@godwit/testkit/fixture';
 import { godwit } from './harness.ts';
 
 test('SIGHUP, SIGUSR1 and SIGUSR2 do no harm during the start', { timeout: 900_000 }, async t => {
-  const folder = await mkdtemp(join(tmpdir(), 'godwit-signals-'));
-  t.after(() => rm(folder, { recursive: true }));
+  const fixture = new Fixture(t);
+  const { folder } = fixture;
   // A named pipe holds the start at the moment when the configuration is read.
   const file = join(folder, 'godwit.toml');
   execFileSync('mkfifo', [file]);
-  const serving = godwit('serve', '--config', file, '--port', '0');
-  t.after(() => serving.kill('SIGKILL'));
-  const pipe = await open(file, 'w');
+  const serving = fixture.own(godwit('serve', '--config', file, '--port', '0'));
+  const pipe = fixture.own(await open(file, 'w'));
   for (const signal of ['SIGUSR1', 'SIGUSR2', 'SIGHUP'] as const) serving.kill(signal);
   await rm(file);
   await writeFile(file, '');

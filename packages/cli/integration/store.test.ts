@@ -1,26 +1,26 @@
 /** `godwit store` on what a real server has left behind. */
 
 import { deepEqual, equal, match } from 'node:assert/strict';
-import { mkdtemp, open, readdir, readFile, rm, writeFile } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { open, readdir, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { after, before, suite, test } from 'node:test';
 import { defaultConfig } from '@godwit/server';
+import { Fixture } from '@godwit/testkit/fixture';
 import type { Outcome } from '@godwit/testkit/program';
 import { godwit, startServer } from './harness.ts';
 
 const timeout = 120_000;
 
 suite('godwit store', { timeout }, () => {
-  let folder = '';
+  const shared = new Fixture({ after });
+  const { folder } = shared;
   let data = '';
   const store = (...args: readonly string[]): Promise<Outcome> => godwit('store', ...args).outcome;
 
   before(async () => {
-    folder = await mkdtemp(join(tmpdir(), 'godwit-store-'));
     data = join(folder, 'data');
     const storage = { ...defaultConfig.storage, dataDir: data };
-    const [server, port] = await startServer({ storage });
+    const [server, port] = await startServer(shared, { storage });
     const session = ['-p', port, '-c', '-x', '600', '-q', '2', '-t', 'a/#', '-E'];
     equal((await godwit('sub', '-i', 'anna', ...session).outcome).code, 0);
     equal((await godwit('sub', '-i', 'bert', ...session).outcome).code, 0);
@@ -33,7 +33,6 @@ suite('godwit store', { timeout }, () => {
     match(stderr, /^godwit store: .*data is in use by process \d+.*; stop the broker first\n$/);
     await server.close();
   });
-  after(() => rm(folder, { recursive: true }));
 
   test('inspect says what is there', async () => {
     const { code, stdout, stderr } = await store('inspect', data, '--top', '1');
@@ -49,7 +48,8 @@ suite('godwit store', { timeout }, () => {
     deepEqual(queues[1], { clientId: 'bert', waiting: 3, inFlight: 0, payloadBytes: 10 });
   });
 
-  test('export, import and export again give the same lines, and a server serves them', async () => {
+  test('export, import and export again give the same lines, and a server serves them', async t => {
+    const fixture = new Fixture(t);
     const first = join(folder, 'first.ndjson');
     const copy = join(folder, 'copy');
     deepEqual(await store('export', data, '--out', first), { code: 0, stdout: '', stderr: '' });
@@ -58,7 +58,7 @@ suite('godwit store', { timeout }, () => {
     const said = 'godwit store: took 10 records\n';
     deepEqual(await store('import', copy, first), { code: 0, stdout: '', stderr: said });
     equal((await store('export', copy)).stdout, lines);
-    const [server, port] = await startServer({
+    const [server, port] = await startServer(fixture, {
       storage: { ...defaultConfig.storage, dataDir: copy },
     });
     const session = ['-p', port, '-i', 'anna', '-c', '-x', '600', '-q', '2', '-t', 'a/#'];
@@ -92,7 +92,8 @@ suite('godwit store', { timeout }, () => {
     );
   });
 
-  test('verify finds a byte that has changed, and compact makes files small', async () => {
+  test('verify finds a byte that has changed, and compact makes files small', async t => {
+    const fixture = new Fixture(t);
     deepEqual(await store('verify', data), {
       code: 0,
       stdout: 'everything is as it was written\n',
@@ -104,7 +105,7 @@ suite('godwit store', { timeout }, () => {
     equal(stdout.split('\n').length, 12);
     const names = await readdir(data);
     const name = names.filter(each => each.startsWith('state-')).sort()[0];
-    const handle = await open(join(data, name), 'r+');
+    const handle = fixture.own(await open(join(data, name), 'r+'));
     const byte = Buffer.alloc(1);
     await handle.read(byte, 0, 1, 60);
     byte[0] ^= 4;

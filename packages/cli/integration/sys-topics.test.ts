@@ -2,6 +2,7 @@
 
 import { deepEqual, match } from 'node:assert/strict';
 import { test } from 'node:test';
+import { Fixture } from '@godwit/testkit/fixture';
 import { mosquittoMissing, startMosquitto } from '@godwit/testkit/mosquitto';
 import { Program } from '@godwit/testkit/program';
 import { lacks, startServer } from './harness.ts';
@@ -18,9 +19,9 @@ const namesOf = (text: string): string[] =>
 const skip = lacks('mosquitto_sub') || mosquittoMissing;
 
 test('mosquitto_sub reads $SYS, and finds what it knows', { skip }, async t => {
-  const [server, port] = await startServer({ sys: { intervalSeconds: 1 } });
-  t.after(() => server.close());
-  await using mosquitto = await startMosquitto({ settings: ['sys_interval 1'] });
+  const fixture = new Fixture(t);
+  const [server, port] = await startServer(fixture, { sys: { intervalSeconds: 1 } });
+  const mosquitto = fixture.own(await startMosquitto({ settings: ['sys_interval 1'] }));
   const [ours, theirs] = await Promise.all([read(port, 54), read(`${mosquitto.port}`, 52)]);
   match(ours, /^\$SYS\/broker\/version godwit version \d/m);
   match(ours, /^\$SYS\/broker\/clients\/total \d+$/m);

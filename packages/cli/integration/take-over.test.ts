@@ -2,10 +2,11 @@
 
 import { equal, match } from 'node:assert/strict';
 import { existsSync } from 'node:fs';
-import { mkdtemp, rm, writeFile } from 'node:fs/promises';
-import { tmpdir, userInfo } from 'node:os';
+import { rm, writeFile } from 'node:fs/promises';
+import { userInfo } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { Fixture } from '@godwit/testkit/fixture';
 import { startMosquitto } from '@godwit/testkit/mosquitto';
 import type { Outcome } from '@godwit/testkit/program';
 import { godwit, lacks } from './harness.ts';
@@ -14,17 +15,14 @@ test('setup refuses the data of a running Mosquitto, and damaged data, and names
   skip: process.platform === 'linux' ? lacks('mosquitto') : 'there is no /proc',
   timeout: 120_000,
 }, async t => {
-  const folder = await mkdtemp(join(tmpdir(), 'godwit-take-over-'));
+  const fixture = new Fixture(t);
+  const { folder } = fixture;
   const settings = [
     `user ${userInfo().username}`,
     'persistence true',
     `persistence_location ${folder}/`,
   ];
-  const mosquitto = await startMosquitto({ folder, settings });
-  t.after(async () => {
-    await mosquitto.stop('SIGKILL');
-    await rm(folder, { recursive: true });
-  });
+  const mosquitto = fixture.own(await startMosquitto({ folder, settings }));
   const [conf, db] = [join(folder, 'mosquitto.conf'), join(folder, 'mosquitto.db')];
   const setup = (dir: string): Promise<Outcome> =>
     godwit('setup', '--no-service', '--no-user', '--mosquitto', conf, '--dir', join(folder, dir))

@@ -1,21 +1,21 @@
 /** `godwit pub`, `sub` and `bench` over every transport of a server. */
 import { deepEqual, equal, match } from 'node:assert/strict';
-import { mkdtemp, rm, writeFile } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { after, before, suite, test } from 'node:test';
 import type { Server } from '@godwit/server';
+import { Fixture } from '@godwit/testkit/fixture';
 import { certificatesMissing, testCertificates } from '@godwit/transport/test-certificates';
 import { godwit, startServer } from './harness.ts';
 
 const host = '127.0.0.1';
 
 suite('godwit over', { skip: await certificatesMissing(), timeout: 900_000 }, () => {
-  let folder = '';
+  const shared = new Fixture({ after });
+  const { folder } = shared;
   let server: Server;
 
   before(async () => {
-    folder = await mkdtemp(join(tmpdir(), 'godwit-cli-transports-'));
     const { ca, server: own, sign } = await testCertificates();
     const device = await sign('device');
     await writeFile(file('ca.crt'), ca);
@@ -25,7 +25,7 @@ suite('godwit over', { skip: await certificatesMissing(), timeout: 900_000 }, ()
     await writeFile(file('device.key'), device.key);
     const common = { host, port: 0, backlog: 16 };
     const tls = { cert: file('server.crt'), key: file('server.key') };
-    [server] = await startServer({
+    [server] = await startServer(shared, {
       listeners: [
         { ...common, type: 'mqtts', ...tls, ca: file('ca.crt'), requireClientCert: true },
         { ...common, type: 'ws' },
@@ -33,10 +33,6 @@ suite('godwit over', { skip: await certificatesMissing(), timeout: 900_000 }, ()
         { ...common, type: 'unix', path: file('a.sock') },
       ],
     });
-  });
-  after(async () => {
-    await server.close();
-    await rm(folder, { recursive: true });
   });
 
   const file = (name: string): string => join(folder, name);
@@ -50,8 +46,11 @@ suite('godwit over', { skip: await certificatesMissing(), timeout: 900_000 }, ()
     ['WebSocket over TLS', () => ['-L', server.urls[2], ...ca()]],
     ['a Unix socket', () => ['--unix', file('a.sock')]],
   ] as const) {
-    test(name, async () => {
-      const receiving = godwit('sub', ...way(), '-d', '-W', '120', '-t', 'a', '-C', '1');
+    test(name, async t => {
+      const fixture = new Fixture(t);
+      const receiving = fixture.own(
+        godwit('sub', ...way(), '-d', '-W', '120', '-t', 'a', '-C', '1'),
+      );
       await receiving.says(/subscribed/);
       const { code, stderr } = await godwit('pub', ...way(), '-t', 'a', '-m', 'x').outcome;
       deepEqual([code, stderr], [0, '']);
