@@ -5,6 +5,7 @@ import { connect } from 'node:net';
 import { suite, test } from 'node:test';
 import { type Broker, Latencies, Metrics } from '@godwit/broker';
 import { systemClock } from '@godwit/runtime';
+import { Fixture } from '@godwit/testkit/fixture';
 import type { AdminOptions } from './admin-server.ts';
 import type { AdminSystem } from './admin-system.ts';
 import { adminBench, json, post } from './testing/admin-bench.ts';
@@ -163,6 +164,7 @@ suite('the admin listener', () => {
   });
 
   test('who only holds connections open keeps nobody out', async t => {
+    const fixture = new Fixture(t);
     const { call, admin } = await adminBench(t);
     const port = Number(new URL(admin.url).port);
     const tooMany = Promise.withResolvers<void>();
@@ -176,7 +178,7 @@ suite('the admin listener', () => {
           if (left === 0) tooMany.resolve();
         }),
     );
-    t.after(() => {
+    fixture.defer(() => {
       for (const socket of held) socket.destroy();
     });
     await tooMany.promise;

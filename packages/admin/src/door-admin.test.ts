@@ -1,11 +1,13 @@
 import { deepEqual, equal } from 'node:assert/strict';
 import { test } from 'node:test';
 import { systemClock } from '@godwit/runtime';
+import { Fixture } from '@godwit/testkit/fixture';
 import { listenTcp } from '@godwit/transport/node';
 import type { ClusterStatus } from './cluster-view.ts';
 import { DoorAdmin } from './door-admin.ts';
 
 test('a node without a home signs a user in, and shows that user the status', async t => {
+  const fixture = new Fixture(t);
   const status = { problems: ['node a is down'] } as unknown as ClusterStatus;
   const door = new DoorAdmin({
     tokens: [],
@@ -16,13 +18,10 @@ test('a node without a home signs a user in, and shows that user the status', as
     isReady: () => false,
     isDraining: () => false,
   });
-  const listener = await listenTcp({ host: '127.0.0.1', port: 0 }, stream =>
-    door.accept(stream, listener.port),
+  const listener = fixture.own(
+    await listenTcp({ host: '127.0.0.1', port: 0 }, stream => door.accept(stream, listener.port)),
   );
-  t.after(async () => {
-    door.close();
-    await listener.close();
-  });
+  fixture.own(door);
   const api = `http://${listener.address}/api/v1`;
   const signIn = (password: unknown): Promise<Response> =>
     fetch(`${api}/login`, { method: 'POST', body: JSON.stringify({ username: 'ada', password }) });

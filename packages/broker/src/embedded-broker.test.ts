@@ -1,11 +1,12 @@
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
-import { createServer as createHttpServer, request, type Server } from 'node:http';
-import { type AddressInfo, createServer } from 'node:net';
-import { type TestContext, test } from 'node:test';
+import { createServer as createHttpServer, request } from 'node:http';
+import { type AddressInfo, createServer, type Server } from 'node:net';
+import { test } from 'node:test';
 import { PacketType } from '@godwit/protocol';
 import { systemClock } from '@godwit/runtime';
 import { RawClient } from '@godwit/testkit';
+import { Fixture } from '@godwit/testkit/fixture';
 import type { ByteStream } from '@godwit/transport';
 import { connectTcp, connectUrl, duplexStream, linkedDuplexes } from '@godwit/transport/node';
 import { createBroker, type EmbeddedBroker } from './embedded-broker.ts';
@@ -21,9 +22,9 @@ async function greet(stream: ByteStream): Promise<void> {
   await client.expectClosed();
 }
 
-async function listening(t: TestContext, server: Server): Promise<number> {
+async function listening(fixture: Fixture, server: Server): Promise<number> {
   await once(server.listen(0, host), 'listening');
-  t.after(() => server.close());
+  fixture.defer(() => server.close());
   return (server.address() as AddressInfo).port;
 }
 
@@ -41,8 +42,9 @@ async function upgradeStatus(port: number, path: string): Promise<number | undef
   return statusCode;
 }
 
-test('listens at URLs until it is closed', async () => {
-  const broker = await createBroker();
+test('listens at URLs until it is closed', async t => {
+  const fixture = new Fixture(t);
+  const broker = fixture.own(await createBroker());
   const tcp = await broker.listen(`mqtt://${host}:0`);
   const webSocket = await broker.listen(`ws://${host}:0/mqtt`);
   assert.equal(tcp.url, `mqtt://${host}:${tcp.port}`);
@@ -62,9 +64,10 @@ test('says what is wrong with a URL', async () => {
 });
 
 test('takes its WebSockets of an HTTP server and nothing else', async t => {
-  await using broker = await createBroker();
+  const fixture = new Fixture(t);
   const server = createHttpServer((_request, response) => void response.end('a page'));
-  const port = await listening(t, server);
+  const port = await listening(fixture, server);
+  const broker = fixture.own(await createBroker());
   const detach = await broker.attach(server, { path: '/live' });
   assert.equal(await (await fetch(`http://${host}:${port}/live`)).text(), 'a page');
   await greet(await connectUrl(new URL(`ws://${host}:${port}/live`)));
@@ -79,8 +82,9 @@ test('takes its WebSockets of an HTTP server and nothing else', async t => {
 });
 
 test('two brokers share an HTTP server', async t => {
+  const fixture = new Fixture(t);
   const server = createHttpServer();
-  const port = await listening(t, server);
+  const port = await listening(fixture, server);
   const joined: string[] = [];
   const at = async (path: string): Promise<EmbeddedBroker> => {
     const broker = await createBroker({ hooks: { onConnect: () => joined.push(path) } });
@@ -96,14 +100,12 @@ test('two brokers share an HTTP server', async t => {
 });
 
 test('handles the connections of a net.Server, and any duplex', async t => {
+  const fixture = new Fixture(t);
   const addresses: string[] = [];
   await using broker = await createBroker({
     hooks: { onConnect: ({ remoteAddress }) => addresses.push(remoteAddress) },
   });
-  const server = createServer(broker.handle);
-  await once(server.listen(0, host), 'listening');
-  t.after(() => server.close());
-  const { port } = server.address() as AddressInfo;
+  const port = await listening(fixture, createServer(broker.handle));
   await greet(await connectTcp({ host, port }));
   const [near, far] = linkedDuplexes();
   broker.handle(far);

@@ -4,6 +4,7 @@
  */
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
+import { Fixture } from '@godwit/testkit/fixture';
 import { type Mosquitto, mosquittoMissing, startMosquitto } from '@godwit/testkit/mosquitto';
 import type { Client, ClientOptions, Message, Subscription } from '../src/index.ts';
 import { connect, createClient } from '../src/node.ts';
@@ -14,15 +15,14 @@ const timeoutMs = 60_000;
 const skip = process.env.CI === undefined ? mosquittoMissing : false;
 
 describe('mosquitto', { skip, concurrency: false }, () => {
+  const shared = new Fixture({ after });
   let mosquitto: Mosquitto;
   let url = '';
 
   before(async () => {
-    mosquitto = await startMosquitto();
+    mosquitto = shared.own(await startMosquitto());
     url = `mqtt://127.0.0.1:${mosquitto.port}`;
   });
-
-  after(() => mosquitto?.stop());
 
   for (const protocolVersion of versions) {
     const open = (options: ClientOptions = {}): Promise<Client> =>
@@ -62,13 +62,18 @@ describe('mosquitto', { skip, concurrency: false }, () => {
       assert.deepEqual((await take(second, 1)).map(text), ['fresh']);
     });
 
-    test(`version ${protocolVersion}: a will follows a cut connection, not close()`, async () => {
+    test(`version ${protocolVersion}: a will follows a cut connection, not close()`, async t => {
+      const fixture = new Fixture(t);
       await using watcher = await open();
       const topic = `interop/${protocolVersion}/will`;
       const wills = await watcher.subscribe(`${topic}/+`, { qos: 1, timeoutMs });
-      const leaving = await open({ will: { topic: `${topic}/closed`, payload: 'no', qos: 1 } });
+      const leaving = fixture.own(
+        await open({ will: { topic: `${topic}/closed`, payload: 'no', qos: 1 } }),
+      );
       await leaving.close();
-      const cut = await open({ will: { topic: `${topic}/cut`, payload: 'gone', qos: 1 } });
+      const cut = fixture.own(
+        await open({ will: { topic: `${topic}/cut`, payload: 'gone', qos: 1 } }),
+      );
       // an aborted close cuts the connection without DISCONNECT
       await cut.close({ signal: AbortSignal.abort() });
       const [message] = await take(wills, 1);
@@ -76,14 +81,15 @@ describe('mosquitto', { skip, concurrency: false }, () => {
       assert.equal(message.text(), 'gone');
     });
 
-    test(`version ${protocolVersion}: a session keeps what came while away`, async () => {
+    test(`version ${protocolVersion}: a session keeps what came while away`, async t => {
+      const fixture = new Fixture(t);
       const expiry = protocolVersion === 5 ? { expiryMs: 60_000 } : {};
       const options: ClientOptions = {
         clientId: `interop-${protocolVersion}`,
         session: { cleanStart: false, ...expiry },
       };
       const topic = `interop/${protocolVersion}/session`;
-      const first = await open(options);
+      const first = fixture.own(await open(options));
       assert.equal(first.server?.sessionPresent, false);
       await first.subscribe(topic, { qos: 2, timeoutMs });
       await first.close();
@@ -136,8 +142,11 @@ describe('mosquitto', { skip, concurrency: false }, () => {
     assert.deepEqual(message.payload, payload);
   });
 
-  test('a second connection with the same client id takes over', async () => {
-    const first = await connect(url, { clientId: 'twin', reconnect: false, timeoutMs });
+  test('a second connection with the same client id takes over', async t => {
+    const fixture = new Fixture(t);
+    const first = fixture.own(
+      await connect(url, { clientId: 'twin', reconnect: false, timeoutMs }),
+    );
     await using second = await connect(url, { clientId: 'twin', timeoutMs });
     const error = await first.closed;
     // mosquitto 2.0.11 just closes, later ones say 0x8E

@@ -2,15 +2,17 @@ import assert from 'node:assert/strict';
 import { subscribe, tracingChannel, unsubscribe } from 'node:diagnostics_channel';
 import { test } from 'node:test';
 import { PacketType } from '@godwit/protocol';
+import { Fixture } from '@godwit/testkit/fixture';
 import { createClient } from './node.ts';
 import { publish, stage } from './testing/scripted-server.ts';
 
 test('connections and messages are told', async t => {
+  const fixture = new Fixture(t);
   const seen: string[] = [];
   const listen = (name: string, tell: (message: never) => string): void => {
     const listener = (message: unknown): void => void seen.push(tell(message as never));
     subscribe(name, listener);
-    t.after(() => unsubscribe(name, listener));
+    fixture.defer(() => unsubscribe(name, listener));
   };
   listen(
     'godwit:client:up',
@@ -32,7 +34,7 @@ test('connections and messages are told', async t => {
   };
   const publishing = tracingChannel('godwit:client:publish');
   publishing.subscribe(traced as never);
-  t.after(() => publishing.unsubscribe(traced as never));
+  fixture.defer(() => publishing.unsubscribe(traced as never));
 
   const { clock, server, options } = stage();
   const client = createClient('mqtt://server', { ...options, clientId: 'me' });

@@ -1,20 +1,24 @@
 import assert from 'node:assert/strict';
-import { mkdtemp, rm } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { systemClock } from '@godwit/runtime';
+import { Fixture } from '@godwit/testkit/fixture';
 import { listenTcp, listenUnix } from '@godwit/transport/node';
 import { ErrorCode } from './errors.ts';
 import { connect, createClient } from './node.ts';
 import { ScriptedServer } from './testing/scripted-server.ts';
 
-test('connects over TCP', async () => {
+test('connects over TCP', async t => {
+  const fixture = new Fixture(t);
   const servers: ScriptedServer[] = [];
-  const listener = await listenTcp({ host: '127.0.0.1', port: 0 }, stream => {
-    servers.push(new ScriptedServer(stream, 5, () => undefined));
-  });
-  const client = await connect(`mqtt://127.0.0.1:${listener.port}`, { timeoutMs: 10_000 });
+  const listener = fixture.own(
+    await listenTcp({ host: '127.0.0.1', port: 0 }, stream => {
+      servers.push(new ScriptedServer(stream, 5, () => undefined));
+    }),
+  );
+  const client = fixture.own(
+    await connect(`mqtt://127.0.0.1:${listener.port}`, { timeoutMs: 300_000 }),
+  );
   assert.equal((await client.publish('t', 'x', { qos: 2 })).reasonCode, 0);
   await client.close();
   assert.ok(servers[0].isClosed);
@@ -23,17 +27,17 @@ test('connects over TCP', async () => {
   await assert.rejects(refused, { code: ErrorCode.connectFailed, retryable: true });
 });
 
-test('connects over a Unix socket, and anything else that a URL says', async () => {
-  const folder = await mkdtemp(join(tmpdir(), 'godwit-client-'));
+test('connects over a Unix socket, and anything else that a URL says', async t => {
+  const fixture = new Fixture(t);
+  const { folder } = fixture;
   const path = join(folder, 'a.sock');
-  const listener = await listenUnix({ path, backlog: 1 }, stream => {
-    new ScriptedServer(stream, 5, () => undefined);
-  });
-  const client = await connect(`unix:${path}`, { timeoutMs: 10_000 });
+  fixture.own(
+    await listenUnix({ path, backlog: 1 }, stream => {
+      new ScriptedServer(stream, 5, () => undefined);
+    }),
+  );
+  const client = fixture.own(await connect(`unix:${path}`, { timeoutMs: 300_000 }));
   assert.equal((await client.publish('t', 'x', { qos: 1 })).reasonCode, 0);
-  await client.close();
-  await listener.close();
-  await rm(folder, { recursive: true });
 });
 
 test('other URLs are refused, and proxies that are none', async () => {

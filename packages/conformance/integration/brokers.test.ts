@@ -4,13 +4,13 @@
  */
 
 import { equal, match } from 'node:assert/strict';
-import { mkdtemp, rm, writeFile } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { after, before, suite, test } from 'node:test';
+import { after, suite, test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { scramCredential, scramMethod } from '@godwit/auth';
 import { Broker, type BrokerOptions } from '@godwit/broker';
+import { Fixture } from '@godwit/testkit/fixture';
 import { mosquittoMissing, startMosquitto } from '@godwit/testkit/mosquitto';
 import { Program } from '@godwit/testkit/program';
 import { listenTcp } from '@godwit/transport/node';
@@ -36,12 +36,10 @@ async function command(...args: string[]): Promise<Outcome> {
 
 /** Runs the command against a broker of ours on a port of its own. */
 async function against(options: BrokerOptions, ...args: string[]): Promise<Outcome> {
-  const broker = new Broker(options);
-  const listener = await listenTcp({ host, port: 0 }, stream => broker.accept(stream));
-  const outcome = await command(`mqtt://${listener.address}`, ...concurrency, ...args);
-  await listener.close();
-  await broker.close();
-  return outcome;
+  await using fixture = new Fixture();
+  const broker = fixture.own(new Broker(options));
+  const listener = fixture.own(await listenTcp({ host, port: 0 }, stream => broker.accept(stream)));
+  return await command(`mqtt://${listener.address}`, ...concurrency, ...args);
 }
 
 function sutFile(name: string): string {
@@ -49,13 +47,7 @@ function sutFile(name: string): string {
 }
 
 suite('godwit-conformance', () => {
-  let folder = '';
-  before(async () => {
-    folder = await mkdtemp(join(tmpdir(), 'godwit-conformance-'));
-  });
-  after(async () => {
-    await rm(folder, { recursive: true });
-  });
+  const { folder } = new Fixture({ after });
 
   test('finds nothing wrong with our broker', async () => {
     const { code, output } = await against({}, '--sut', sutFile('godwit.toml'));

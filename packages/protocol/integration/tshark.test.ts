@@ -4,10 +4,10 @@
  */
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
-import { mkdtemp, rm, writeFile } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
+import { Fixture } from '@godwit/testkit/fixture';
 import type { Packet } from '../src/packet/packet.ts';
 import { PacketType, type ProtocolVersion } from '../src/packet/packet-type.ts';
 import type { SubscriptionRequest } from '../src/packet/packets.ts';
@@ -168,7 +168,7 @@ function expectedOf(packet: Packet, version: ProtocolVersion): Fields {
 }
 
 describe('tshark', { skip }, () => {
-  let folder = '';
+  const { folder } = new Fixture({ after });
   let rows: Fields[] = [];
 
   before(async () => {
@@ -181,7 +181,6 @@ describe('tshark', { skip }, () => {
         connection.send(isServers ? 'to-client' : 'to-server', bytes);
       }
     }
-    folder = await mkdtemp(join(tmpdir(), 'godwit-tshark-'));
     const file = join(folder, 'packets.pcap');
     await writeFile(file, capture.bytes());
     const { status, stdout, stderr } = spawnSync(
@@ -202,10 +201,6 @@ describe('tshark', { skip }, () => {
         const values = line.split('\t');
         return Object.fromEntries(columns.map((column, index) => [column, values[index]]));
       });
-  });
-
-  after(async () => {
-    if (folder !== '') await rm(folder, { recursive: true, force: true });
   });
 
   let row = 0;

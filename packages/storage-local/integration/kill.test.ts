@@ -1,15 +1,11 @@
 /** A real process, killed under load: nothing that it acknowledged is lost. */
 
 import assert from 'node:assert/strict';
-import { spawn } from 'node:child_process';
-import { once } from 'node:events';
-import { mkdtemp, rm } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { systemClock } from '@godwit/runtime';
+import { Fixture } from '@godwit/testkit/fixture';
 import { DataDirectory, LocalEngine, NodeDisk } from '../src/index.ts';
 
 const ROUNDS = 3;
@@ -19,10 +15,12 @@ const program = fileURLToPath(new URL('accepting-process.ts', import.meta.url));
 
 /** What the process said before it was killed. */
 async function runAndKill(path: string): Promise<{ acked: Set<string>; settled: number }> {
-  const child = spawn(process.execPath, ['--conditions=godwit-source', program, path], {
-    stdio: ['ignore', 'pipe', 'inherit'],
-  });
-  const exited = once(child, 'exit');
+  await using fixture = new Fixture();
+  const { process: child, outcome } = fixture.spawn(process.execPath, [
+    '--conditions=godwit-source',
+    program,
+    path,
+  ]);
   const acked = new Set<string>();
   let settled = 0;
   let heard = 0;
@@ -37,17 +35,20 @@ async function runAndKill(path: string): Promise<{ acked: Set<string>; settled: 
     }
     if (heard === ACKNOWLEDGED) child.kill('SIGKILL');
   }
-  await exited;
-  assert.ok(heard >= ACKNOWLEDGED, 'it was killed, and did not fail');
+  const { stderr } = await outcome;
+  assert.ok(heard >= ACKNOWLEDGED, `it was killed, and did not fail: ${stderr}`);
   return { acked, settled };
 }
 
-test('kill -9 under load loses no acknowledged entry, and no settled mark', async () => {
-  const path = await mkdtemp(join(tmpdir(), 'godwit-kill-'));
+test('kill -9 under load loses no acknowledged entry, and no settled mark', async t => {
+  const fixture = new Fixture(t);
+  const path = fixture.folder;
   for (let round = 0; round < ROUNDS; round += 1) {
     const { acked, settled } = await runAndKill(path);
-    const data = await DataDirectory.open(await NodeDisk.open(path));
+    await using recovery = new Fixture();
+    const data = recovery.own(await DataDirectory.open(await NodeDisk.open(path)));
     const engine = new LocalEngine({ clock: systemClock, data });
+    recovery.defer(() => engine.stop(60_000));
     await engine.start();
     const found = new Set<number>();
     let mark = 0;
@@ -64,8 +65,5 @@ test('kill -9 under load loses no acknowledged entry, and no settled mark', asyn
     });
     assert.deepEqual([...acked], []);
     assert.ok(mark >= settled, `mark ${mark}, settled ${settled}`);
-    await engine.stop(60_000);
-    data.close();
   }
-  await rm(path, { recursive: true });
 });

@@ -1,10 +1,8 @@
 import assert from 'node:assert/strict';
-import { mkdtemp, rm } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import { suite, test } from 'node:test';
 import { crc32 } from 'node:zlib';
 import type { EngineError, EngineHealth } from '@godwit/storage';
+import { Fixture } from '@godwit/testkit/fixture';
 import { DataDirectory } from './data-directory.ts';
 import { NodeDisk } from './disk/node-disk.ts';
 import type { SimulatedDisk } from './disk/simulated-disk.ts';
@@ -310,14 +308,14 @@ suite('room', () => {
 });
 
 suite('NodeDisk', () => {
-  test('a directory in use says by whom', async () => {
-    const path = await mkdtemp(join(tmpdir(), 'godwit-storage-'));
+  test('a directory in use says by whom', async t => {
+    const fixture = new Fixture(t);
+    const path = fixture.folder;
     const disk = await NodeDisk.open(path);
-    const data = await DataDirectory.open(disk);
+    const data = fixture.own(await DataDirectory.open(disk));
     const holder = new RegExp(`in use by process ${process.pid} on .*ps -fp ${process.pid}`);
     await assert.rejects(DataDirectory.open(disk), { code: 'locked', message: holder });
     data.close();
     (await DataDirectory.open(disk)).close();
-    await rm(path, { recursive: true });
   });
 });

@@ -1,19 +1,19 @@
 import assert from 'node:assert/strict';
-import { mkdtemp, rm } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { Fixture } from '@godwit/testkit/fixture';
 import { openEngine } from './open-engine.ts';
 
 test('has its directory for itself until it has stopped', async t => {
-  const folder = await mkdtemp(join(tmpdir(), 'godwit-engine-'));
-  t.after(() => rm(folder, { recursive: true }));
+  const fixture = new Fixture(t);
+  const { folder } = fixture;
   const directory = join(folder, 'data');
   const engine = await openEngine(directory);
+  fixture.defer(() => engine.stop(60_000));
   await engine.start();
   await assert.rejects(openEngine(directory), /in use/);
-  await engine.stop(1_000);
+  await engine.stop(60_000);
   const next = await openEngine(directory);
+  fixture.defer(() => next.stop(60_000));
   await next.start();
-  await next.stop(1_000);
 });

@@ -1,11 +1,11 @@
 /** Starts an installed Mosquitto on 127.0.0.1. The caller stops it. Node only. */
 import { spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdtemp, rm, writeFile } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { systemClock } from '@godwit/runtime';
+import { Fixture } from './fixture.ts';
 import { freePort } from './free-port.ts';
 
 const signalAgainMs = 200;
@@ -49,7 +49,8 @@ export async function startMosquitto(options: MosquittoOptions = {}): Promise<Mo
   if (command === undefined) throw new Error('mosquitto is not installed');
   const { settings = [], under = [] } = options;
   const port = options.port ?? (await freePort());
-  const folder = options.folder ?? (await mkdtemp(join(tmpdir(), 'godwit-mosquitto-')));
+  const fixture = new Fixture();
+  const folder = options.folder ?? fixture.folder;
   const config = join(folder, 'mosquitto.conf');
   const lines = [
     'allow_anonymous true',
@@ -58,15 +59,17 @@ export async function startMosquitto(options: MosquittoOptions = {}): Promise<Mo
     `listener ${port} 127.0.0.1`,
     ...settings,
   ];
-  await writeFile(config, `${lines.join('\n')}\n`);
+  await fixture.setUp(() => writeFile(config, `${lines.join('\n')}\n`));
   const [file, ...args] = [...under, command, '-c', config];
   const child = spawn(file, args, { stdio: ['ignore', 'ignore', 'pipe'] });
   const kill = (): void => void child.kill('SIGKILL');
   process.once('exit', kill);
-  const ended = once(child, 'exit').then(async () => {
-    process.off('exit', kill);
-    if (options.folder === undefined) await rm(folder, { recursive: true, force: true });
-  });
+  const ended = once(child, 'exit')
+    .then(() => {})
+    .finally(() => {
+      process.off('exit', kill);
+      return fixture.close();
+    });
   const said: string[] = [];
   for await (const line of createInterface({ input: child.stderr })) {
     said.push(line);

@@ -4,6 +4,7 @@ import { type ConnackPacket, PacketType, type ProtocolVersion } from '@godwit/pr
 import { type Clock, systemClock } from '@godwit/runtime';
 import { type ByteStream, memoryPair } from '@godwit/transport';
 import { connectTcp, listenTcp } from '@godwit/transport/node';
+import { Fixture } from './fixture.ts';
 import { bytes } from './hex.ts';
 import { RawClient } from './raw-client.ts';
 import { VirtualClock } from './virtual-clock.ts';
@@ -142,11 +143,13 @@ test('on virtual time, waits as long as it is told', async () => {
   assert.equal(clock.monotonicMs(), 300);
 });
 
-test('over TCP: waits for what arrives, and fences with PINGREQ', async () => {
+test('over TCP: waits for what arrives, and fences with PINGREQ', async t => {
+  const fixture = new Fixture(t);
   const accepted = Promise.withResolvers<ByteStream>();
-  const listener = await listenTcp({ host: '127.0.0.1', port: 0 }, accepted.resolve);
+  const listener = fixture.own(await listenTcp({ host: '127.0.0.1', port: 0 }, accepted.resolve));
   const options = { clock: systemClock };
   const stream = await connectTcp({ host: '127.0.0.1', port: listener.port });
+  fixture.defer(() => stream.destroy());
   const client = new RawClient(stream, options);
   const broker = new RawClient(await accepted.promise, options);
   const connecting = client.connect({ clientId: 'a' });
@@ -168,7 +171,6 @@ test('over TCP: waits for what arrives, and fences with PINGREQ', async () => {
   client.stream.end();
   await broker.expectClosed();
   await client.expectClosed();
-  await listener.close();
 });
 
 test('gives up after its time', async () => {

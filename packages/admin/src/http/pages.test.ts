@@ -1,18 +1,18 @@
 import { equal, match } from 'node:assert/strict';
-import { mkdtemp, rm, writeFile } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { gzipSync } from 'node:zlib';
+import { Fixture } from '@godwit/testkit/fixture';
 import { adminBench } from '../testing/admin-bench.ts';
 
 test('a folder of pages is served beside the API', async t => {
-  const pages = await mkdtemp(join(tmpdir(), 'godwit-pages-'));
-  t.after(() => rm(pages, { recursive: true }));
+  const fixture = new Fixture(t);
+  const pages = fixture.folder;
   await writeFile(join(pages, 'index.html'), '<!doctype html>');
   await writeFile(join(pages, 'main-4F1C0B7D.js'), 'plain');
   await writeFile(join(pages, 'main-4F1C0B7D.js.gz'), gzipSync('compressed'));
-  const { call } = await adminBench(t, { pages });
+  const { call } = await adminBench(fixture, { pages });
   const index = await call('/');
   equal(await index.text(), '<!doctype html>');
   match(index.headers.get('content-type') ?? '', /^text\/html/);

@@ -3,6 +3,7 @@ import type { TestContext } from 'node:test';
 import { Broker, type Hooks } from '@godwit/broker';
 import { systemClock } from '@godwit/runtime';
 import { RawClient } from '@godwit/testkit';
+import { Fixture } from '@godwit/testkit/fixture';
 import { MemoryNetwork } from '@godwit/transport';
 import { type AdminOptions, AdminServer } from '../admin-server.ts';
 import type { AdminSystem } from '../admin-system.ts';
@@ -16,11 +17,12 @@ export interface AdminBench {
 }
 
 export async function adminBench(
-  t: TestContext,
+  scope: TestContext | Fixture,
   options: Partial<AdminOptions> = {},
 ): Promise<AdminBench> {
+  const fixture = scope instanceof Fixture ? scope : new Fixture(scope);
   const hooks: Hooks = {};
-  const broker = new Broker({ hooks, limits: { closeGraceMs: 0 } });
+  const broker = fixture.own(new Broker({ hooks, limits: { closeGraceMs: 0 } }));
   const audit: object[] = [];
   const system: AdminSystem = {
     broker,
@@ -46,20 +48,18 @@ export async function adminBench(
     },
     audit: (_, fields) => audit.push(fields),
   };
-  const admin = await AdminServer.listen({
-    system,
-    host: '127.0.0.1',
-    port: 0,
-    tokens: [],
-    requestsPerSecondMax: 1000,
-    ...options,
-  });
+  const admin = fixture.own(
+    await AdminServer.listen({
+      system,
+      host: '127.0.0.1',
+      port: 0,
+      tokens: [],
+      requestsPerSecondMax: 1000,
+      ...options,
+    }),
+  );
   const network = new MemoryNetwork(systemClock.defer);
   network.listen('broker', stream => broker.accept(stream));
-  t.after(async () => {
-    await admin.close();
-    await broker.close();
-  });
   return {
     broker,
     admin,

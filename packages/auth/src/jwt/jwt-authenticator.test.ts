@@ -1,11 +1,11 @@
 import { deepEqual, equal, ok, rejects } from 'node:assert/strict';
 import { generateKeyPairSync, type KeyObject } from 'node:crypto';
-import { mkdtemp, rm, writeFile } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { after, before, suite, test } from 'node:test';
 import type { AuthStep } from '@godwit/broker';
 import { VirtualClock } from '@godwit/testkit';
+import { Fixture } from '@godwit/testkit/fixture';
 import { SignJWT } from 'jose';
 import { Identity } from '../acl/identity.ts';
 import type { Verdict } from '../chain/authenticator.ts';
@@ -21,12 +21,10 @@ type Claims = Readonly<Record<string, unknown>>;
 suite('JwtAuthenticator', () => {
   const clock = new VirtualClock();
   const nowSeconds = (): number => Math.floor(clock.wallMs() / 1000);
-  let folder = '';
+  const { folder } = new Fixture({ after });
   before(async () => {
-    folder = await mkdtemp(join(tmpdir(), 'godwit-jwt-'));
     await writeFile(join(folder, 'secret'), `${secret}\n`);
   });
-  after(() => rm(folder, { recursive: true }));
 
   const withSecret = (options: Partial<JwtOptions> = {}): Promise<JwtAuthenticator> =>
     JwtAuthenticator.open({ source: { secretFile: join(folder, 'secret') }, clock, ...options });

@@ -1,9 +1,9 @@
 import { deepEqual, equal, match, rejects } from 'node:assert/strict';
-import { mkdtemp, rm, writeFile } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { after, before, suite, test } from 'node:test';
+import { after, suite, test } from 'node:test';
 import type { AuthChallenge, AuthRequest } from '@godwit/broker';
+import { Fixture } from '@godwit/testkit/fixture';
 import { identityOf } from '../acl/identity.ts';
 import { Gate } from '../chain/gate.ts';
 import { login, request } from '../testing/requests.ts';
@@ -23,14 +23,9 @@ class CountingGate extends Gate {
 }
 
 suite('PasswordAuthenticator', () => {
-  let folder = '';
-  let file = '';
+  const { folder } = new Fixture({ after });
+  const file = join(folder, 'users');
   let gate: CountingGate;
-  before(async () => {
-    folder = await mkdtemp(join(tmpdir(), 'godwit-users-'));
-    file = join(folder, 'users');
-  });
-  after(() => rm(folder, { recursive: true }));
 
   async function opened(text: string): Promise<PasswordAuthenticator> {
     await writeFile(file, text);

@@ -3,6 +3,7 @@ import { once } from 'node:events';
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { text } from 'node:stream/consumers';
+import { Fixture } from '@godwit/testkit/fixture';
 
 export interface HttpService extends AsyncDisposable {
   readonly url: string;
@@ -34,15 +35,10 @@ export async function httpService(respond: Respond): Promise<HttpService> {
   server.listen(0, '127.0.0.1');
   await once(server, 'listening');
   const { port } = server.address() as AddressInfo;
-  return {
-    url: `http://127.0.0.1:${port}/`,
-    bodies,
-    authorizations,
-    [Symbol.asyncDispose]: async () => {
-      const closed = once(server, 'close');
-      server.close();
-      server.closeAllConnections();
-      await closed;
-    },
-  };
+  const fixture = new Fixture();
+  fixture.defer(() => {
+    server.close().closeAllConnections();
+    return once(server, 'close');
+  });
+  return Object.assign(fixture, { url: `http://127.0.0.1:${port}/`, bodies, authorizations });
 }

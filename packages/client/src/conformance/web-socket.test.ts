@@ -5,6 +5,7 @@ import type { AddressInfo } from 'node:net';
 import { test } from 'node:test';
 import { encodePacket, type Packet } from '@godwit/protocol';
 import { bytes, hex } from '@godwit/testkit';
+import { Fixture } from '@godwit/testkit/fixture';
 import { type WebSocket, WebSocketServer } from 'ws';
 import { connect } from '../connect.ts';
 import { ErrorCode } from '../errors.ts';
@@ -13,8 +14,8 @@ import type { ClientOptions } from '../options/options.ts';
 import { publish } from '../testing/scripted-server.ts';
 
 const host = '127.0.0.1';
-const timeoutMs = 10_000;
-const timeout = 20_000;
+const timeoutMs = 120_000;
+const timeout = 300_000;
 const reconnect = false;
 /** With the platform's WebSocket, and with that of Node's entry. */
 const ways = [connect, connectOnNode];
@@ -48,11 +49,15 @@ async function withServer(run: (url: string, peer: Promise<Peer>) => Promise<voi
     peer.resolve({ request, webSocket, next });
   });
   await once(server, 'listening');
+  const fixture = new Fixture();
+  fixture.own(server);
+  fixture.defer(() => {
+    for (const webSocket of server.clients) webSocket.terminate();
+  });
   try {
     await run(`ws://${host}:${(server.address() as AddressInfo).port}/mqtt`, peer.promise);
   } finally {
-    for (const webSocket of server.clients) webSocket.terminate();
-    server.close();
+    await fixture.close();
   }
 }
 

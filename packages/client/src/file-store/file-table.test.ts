@@ -1,22 +1,19 @@
 import assert from 'node:assert/strict';
-import { copyFile, mkdtemp, open, readFile, rm, stat, writeFile } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { copyFile, open, readFile, stat, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { crc32 } from 'node:zlib';
 import { SeededRandom } from '@godwit/testkit';
+import { Fixture } from '@godwit/testkit/fixture';
 import { tableContract } from '../store-contract/table-contract.ts';
 import { FileTable } from './file-table.ts';
 import type { OpenFile } from './log-file.ts';
 
 const random = new SeededRandom(1);
 
-function makeDirectory(): Promise<string> {
-  return mkdtemp(join(tmpdir(), 'godwit-session-'));
-}
-
 tableContract('files', async () => {
-  const directory = await makeDirectory();
+  const fixture = new Fixture();
+  const directory = fixture.folder;
   const tables: FileTable[] = [];
   const make = (): FileTable => {
     const table = new FileTable(directory, random);
@@ -33,16 +30,16 @@ tableContract('files', async () => {
     crash: close,
     close: async () => {
       await close();
-      await rm(directory, { recursive: true });
+      await fixture.close();
     },
   };
 });
 
 /** A directory with a log of three records, and where each of them ends. */
 async function threeRecords(t: TestContext): Promise<{ directory: string; ends: number[] }> {
-  const directory = await makeDirectory();
-  t.after(() => rm(directory, { recursive: true }));
-  const table = new FileTable(directory, random);
+  const fixture = new Fixture(t);
+  const directory = fixture.folder;
+  const table = fixture.own(new FileTable(directory, random));
   await table.open();
   const ends: number[] = [];
   for (const [key, text] of ['one', 'two', 'three'].entries()) {
@@ -127,13 +124,15 @@ function failingDisk(call: 'write' | 'datasync', isFailing: () => boolean): Open
 
 for (const call of ['write', 'datasync'] as const) {
   test(`a disk that fails to ${call}: the table fails, and what was stored is there`, async t => {
-    const directory = await makeDirectory();
-    t.after(() => rm(directory, { recursive: true }));
+    const fixture = new Fixture(t);
+    const directory = fixture.folder;
     let isFailing = false;
-    const table = new FileTable(
-      directory,
-      random,
-      failingDisk(call, () => isFailing),
+    const table = fixture.own(
+      new FileTable(
+        directory,
+        random,
+        failingDisk(call, () => isFailing),
+      ),
     );
     await table.open();
     await table.write(new Map([[1, Uint8Array.of(1)]]));
@@ -153,9 +152,9 @@ for (const call of ['write', 'datasync'] as const) {
 }
 
 test('a log of outdated records is rewritten, and a rewriting that was cut short does no harm', async t => {
-  const directory = await makeDirectory();
-  t.after(() => rm(directory, { recursive: true }));
-  const table = new FileTable(directory, random);
+  const fixture = new Fixture(t);
+  const directory = fixture.folder;
+  const table = fixture.own(new FileTable(directory, random));
   await table.open();
   const path = join(directory, 'session.log');
   let most = 0;

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { PacketType, ReasonCode } from '@godwit/protocol';
+import { Fixture } from '@godwit/testkit/fixture';
 import { propagation, trace } from '@opentelemetry/api';
 import { W3CTraceContextPropagator } from '@opentelemetry/core';
 import {
@@ -13,10 +14,11 @@ import { metrics } from './metrics.ts';
 import { otel, traceContext } from './otel.ts';
 
 test('spans of both ends belong to one trace', async t => {
+  const fixture = new Fixture(t);
   const exporter = new InMemorySpanExporter();
   const provider = new BasicTracerProvider({ spanProcessors: [new SimpleSpanProcessor(exporter)] });
   propagation.setGlobalPropagator(new W3CTraceContextPropagator());
-  t.after(() => propagation.disable());
+  fixture.defer(() => propagation.disable());
   const use = [otel({ tracer: provider.getTracer('test') })];
   const { client, server, clock } = await meet(t, { use });
   const published = client.publish('t', 'x', { qos: 1, userProperties: [['mine', '1']] });

@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { createConnection, type Socket } from 'node:net';
-import { type TestContext, test } from 'node:test';
+import { test } from 'node:test';
 import { PacketType } from '@godwit/protocol';
 import { systemClock } from '@godwit/runtime';
 import { listenTcp } from '@godwit/transport/node';
@@ -16,19 +16,29 @@ import {
 import { connect, connectAsync } from './connect.ts';
 import { MqttClient } from './mqtt-client.ts';
 import './node-platform.ts';
+import { Fixture } from '@godwit/testkit/fixture';
 import { Store, type StoredPacket } from './store.ts';
+
+/** Ends the client with the fixture, so that a failed test leaves no client reconnecting. */
+function owned(fixture: Fixture, client: MqttClient): MqttClient {
+  return fixture.own(client, () => client.end(true));
+}
 
 /** A server of MQTT 3.1.1 that is there for one test; `servers` has one for each connection. */
 async function serve(
-  t: TestContext,
+  fixture: Fixture,
   script: Script,
   version: 4 | 5 = 4,
 ): Promise<{ servers: readonly ScriptedServer[]; url: string }> {
   const servers: ScriptedServer[] = [];
-  const listener = await listenTcp({ host: '127.0.0.1', port: 0 }, stream => {
-    servers.push(new ScriptedServer(stream, version, script));
+  const listener = fixture.own(
+    await listenTcp({ host: '127.0.0.1', port: 0 }, stream => {
+      servers.push(new ScriptedServer(stream, version, script));
+    }),
+  );
+  fixture.defer(() => {
+    for (const server of servers) server.destroy();
   });
-  t.after(() => listener.close());
   return { servers, url: `mqtt://127.0.0.1:${listener.port}` };
 }
 
@@ -44,10 +54,11 @@ const needsPassword: Script = packet => {
 };
 
 test('a refused connection is told with the return code, and is final', async t => {
-  const { url, servers } = await serve(t, needsPassword);
+  const fixture = new Fixture(t);
+  const { url, servers } = await serve(fixture, needsPassword);
   const refused = { code: 4, message: 'Connection refused: Bad username or password' };
   await assert.rejects(connectAsync(url), refused);
-  const client = connect(url, { reconnectPeriod: 1 });
+  const client = owned(fixture, connect(url, { reconnectPeriod: 1 }));
   const events: string[] = [];
   for (const event of ['reconnect', 'offline']) client.on(event, () => events.push(event));
   await once(client, 'close');
@@ -57,9 +68,10 @@ test('a refused connection is told with the return code, and is final', async t 
 });
 
 test('it comes back when told so, with the credentials that its options have by then', async t => {
-  const { url } = await serve(t, needsPassword);
+  const fixture = new Fixture(t);
+  const { url } = await serve(fixture, needsPassword);
   const options = { username: 'ada', password: 'wrong', reconnectPeriod: 1 };
-  const client = connect(url, { ...options, reconnectOnConnackError: true });
+  const client = owned(fixture, connect(url, { ...options, reconnectOnConnackError: true }));
   client.on('error', () => {
     client.options.password = 'right';
   });
@@ -68,8 +80,9 @@ test('it comes back when told so, with the credentials that its options have by 
 });
 
 test('resubscribe: false leaves it to the program to subscribe again', async t => {
-  const { url, servers } = await serve(t, () => undefined);
-  const client = connect(url, { resubscribe: false, reconnectPeriod: 1 });
+  const fixture = new Fixture(t);
+  const { url, servers } = await serve(fixture, () => undefined);
+  const client = owned(fixture, connect(url, { resubscribe: false, reconnectPeriod: 1 }));
   await once(client, 'connect');
   await client.subscribeAsync(['once', 'always']);
   servers[0].destroy();
@@ -86,8 +99,9 @@ test('resubscribe: false leaves it to the program to subscribe again', async t =
 });
 
 test('its stream can be cut: another connection follows, and no error', async t => {
-  const { url, servers } = await serve(t, () => undefined);
-  const client = connect(url, { reconnectPeriod: 1 });
+  const fixture = new Fixture(t);
+  const { url, servers } = await serve(fixture, () => undefined);
+  const client = owned(fixture, connect(url, { reconnectPeriod: 1 }));
   const events: string[] = [];
   for (const event of ['connect', 'offline', 'close', 'reconnect', 'error']) {
     client.on(event, () => events.push(event));
@@ -108,8 +122,9 @@ test('its stream can be cut: another connection follows, and no error', async t 
   assert.deepEqual(events, all);
 });
 
-test('its stream hears of an attempt that failed, and can give one up', async () => {
-  const client = connect('mqtt://127.0.0.1:1', { reconnectPeriod: 1 });
+test('its stream hears of an attempt that failed, and can give one up', async t => {
+  const fixture = new Fixture(t);
+  const client = owned(fixture, connect('mqtt://127.0.0.1:1', { reconnectPeriod: 1 }));
   const [error] = await new Promise<unknown[]>(resolve => {
     client.stream.on('error', (...given) => resolve(given));
   });
@@ -121,12 +136,13 @@ test('its stream hears of an attempt that failed, and can give one up', async ()
 });
 
 test('a refusal that no callback is there for is no error of the connection', async t => {
-  const { url } = await serve(t, packet =>
+  const fixture = new Fixture(t);
+  const { url } = await serve(fixture, packet =>
     packet.type === PacketType.subscribe
       ? [{ type: PacketType.suback, packetId: packet.packetId, reasonCodes: [0x80] }]
       : undefined,
   );
-  const client = connect(url);
+  const client = owned(fixture, connect(url));
   const errors: Error[] = [];
   client.on('error', error => errors.push(error));
   await once(client, 'connect');
@@ -145,13 +161,14 @@ test('a refusal that no callback is there for is no error of the connection', as
 });
 
 test('disconnecting turns false after end for a program that reconnects by itself', async t => {
-  const { url } = await serve(t, () => undefined);
+  const fixture = new Fixture(t);
+  const { url } = await serve(fixture, () => undefined);
   for (const [options, disconnecting] of [
     [{ reconnectPeriod: 0 }, false],
     [{ manualConnect: true }, false],
     [{}, true],
   ] as const) {
-    const client = connect(url, options).connect();
+    const client = owned(fixture, connect(url, options).connect());
     await once(client, 'connect');
     for (const _ of ['first', 'again']) {
       await client.endAsync();
@@ -162,13 +179,14 @@ test('disconnecting turns false after end for a program that reconnects by itsel
 });
 
 test('messages wait in the store of the program for the next process', async t => {
+  const fixture = new Fixture(t);
   const outgoingStore = new Store({ clean: false });
   const options = { outgoingStore, incomingStore: new Store() };
-  const early = connect('mqtt://127.0.0.1:1', options);
+  const early = owned(fixture, connect('mqtt://127.0.0.1:1', options));
   early.publish('kept', 'x', { qos: 1 });
   await early.endAsync();
-  const { url, servers } = await serve(t, () => undefined);
-  const client = connect(url, options);
+  const { url, servers } = await serve(fixture, () => undefined);
+  const client = owned(fixture, connect(url, options));
   await client.publishAsync('new', 'x', { qos: 1 });
   assert.deepEqual(
     servers[0].got(PacketType.publish).map(({ topic }) => topic),
@@ -178,7 +196,8 @@ test('messages wait in the store of the program for the next process', async t =
 });
 
 test('a program may make the connections itself, and say each time when the next one is due', async t => {
-  const { url, servers } = await serve(t, () => undefined);
+  const fixture = new Fixture(t);
+  const { url, servers } = await serve(fixture, () => undefined);
   const made: Socket[] = [];
   const build = (asking: MqttClient): Socket => {
     assert.equal(asking, client);
@@ -186,7 +205,10 @@ test('a program may make the connections itself, and say each time when the next
     made.push(socket);
     return socket;
   };
-  const client: MqttClient = new MqttClient(build, { reconnectPeriod: 2 ** 31 - 1 });
+  const client: MqttClient = owned(
+    fixture,
+    new MqttClient(build, { reconnectPeriod: 2 ** 31 - 1 }),
+  );
   await once(client, 'connect');
   client.options.reconnectPeriod = 1;
   servers[0].destroy();
@@ -199,8 +221,9 @@ test('a program may make the connections itself, and say each time when the next
   assert.equal(made.length, 2);
 });
 
-test("who ends the client when the connection closes hears 'close' once", async () => {
-  const client = connect('mqtt://127.0.0.1:1');
+test("who ends the client when the connection closes hears 'close' once", async t => {
+  const fixture = new Fixture(t);
+  const client = owned(fixture, connect('mqtt://127.0.0.1:1'));
   let closes = 0;
   const ended = new Promise<void>(resolve => {
     client.on('close', () => {
@@ -214,8 +237,9 @@ test("who ends the client when the connection closes hears 'close' once", async 
 
 for (const how of ['a forced end', 'the loss of the server']) {
   test(`an end that waits for an acknowledgement finishes with ${how}`, async t => {
-    const { url, servers } = await serve(t, accepting());
-    const client = await connectAsync(url, { reconnectPeriod: 1 });
+    const fixture = new Fixture(t);
+    const { url, servers } = await serve(fixture, accepting());
+    const client = owned(fixture, await connectAsync(url, { reconnectPeriod: 1 }));
     const sent = outcome(client.publishAsync('a', 'x', { qos: 1 }));
     const ended = client.endAsync();
     if (how === 'a forced end') await client.endAsync(true);
@@ -227,7 +251,8 @@ for (const how of ['a forced end', 'the loss of the server']) {
 }
 
 test('end delivers everything in order, though the store finishes in reverse', async t => {
-  const { url, servers } = await serve(t, () => undefined);
+  const fixture = new Fixture(t);
+  const { url, servers } = await serve(fixture, () => undefined);
   const writes: (() => void)[] = [];
   class Reversing extends Store {
     override put(packet: StoredPacket, done: () => void): this {
@@ -236,7 +261,7 @@ test('end delivers everything in order, though the store finishes in reverse', a
       return this;
     }
   }
-  const client = connect(url, { outgoingStore: new Reversing() });
+  const client = owned(fixture, connect(url, { outgoingStore: new Reversing() }));
   for (const [at, qos] of ([1, 0, 2, 1, 0, 1] as const).entries())
     client.publish(`${at}`, '', { qos });
   await client.endAsync();
@@ -250,8 +275,9 @@ test('end delivers everything in order, though the store finishes in reverse', a
 });
 
 test("a stored message survives a refusal, and reconnect works in the 'error' listener", async t => {
-  const { url, servers } = await serve(t, needsPassword);
-  const client = connect(url, { username: 'ada', outgoingStore: new Store() });
+  const fixture = new Fixture(t);
+  const { url, servers } = await serve(fixture, needsPassword);
+  const client = owned(fixture, connect(url, { username: 'ada', outgoingStore: new Store() }));
   client.publish('kept', '', { qos: 1 }, () => {});
   client.once('error', () => {
     client.options.password = 'right';
@@ -266,9 +292,10 @@ test("a stored message survives a refusal, and reconnect works in the 'error' li
 });
 
 test('reconnect acts at once in every state, with the options of that moment', async t => {
-  const first = await serve(t, () => undefined);
-  const { url, servers } = await serve(t, () => undefined, 5);
-  const client = connect(first.url, { reconnectPeriod: 2 ** 31 - 1 }).reconnect();
+  const fixture = new Fixture(t);
+  const first = await serve(fixture, () => undefined);
+  const { url, servers } = await serve(fixture, () => undefined, 5);
+  const client = owned(fixture, connect(first.url, { reconnectPeriod: 2 ** 31 - 1 }).reconnect());
   await client.subscribeAsync(['a', 'b']);
   Object.assign(client.options, { port: new URL(url).port, clientId: 'new', protocolVersion: 5 });
   await once(client.reconnect(), 'connect');
@@ -289,8 +316,9 @@ test('reconnect acts at once in every state, with the options of that moment', a
 });
 
 test('a slow handleMessage gets every QoS 0 message', async t => {
-  const { url, servers } = await serve(t, () => undefined);
-  const client = await connectAsync(url);
+  const fixture = new Fixture(t);
+  const { url, servers } = await serve(fixture, () => undefined);
+  const client = owned(fixture, await connectAsync(url));
   let handled = 0;
   await new Promise<void>(resolve => {
     client.handleMessage = ({ topic }, done) => {
@@ -305,11 +333,15 @@ test('a slow handleMessage gets every QoS 0 message', async t => {
 });
 
 test('customHandleAcks refuses, and a failed handleMessage acknowledges nothing', async t => {
-  const { url, servers } = await serve(t, () => undefined, 5);
-  const client = await connectAsync(url, {
-    protocolVersion: 5,
-    customHandleAcks: (topic, _payload, _packet, done) => done(topic === 'refused' ? 0x87 : 0),
-  });
+  const fixture = new Fixture(t);
+  const { url, servers } = await serve(fixture, () => undefined, 5);
+  const client = owned(
+    fixture,
+    await connectAsync(url, {
+      protocolVersion: 5,
+      customHandleAcks: (topic, _payload, _packet, done) => done(topic === 'refused' ? 0x87 : 0),
+    }),
+  );
   await new Promise<void>(resolve => {
     client.handleMessage = ({ topic }, done) => {
       done(topic === 'failed' ? new Error('busy') : undefined);
@@ -329,12 +361,16 @@ test('customHandleAcks refuses, and a failed handleMessage acknowledges nothing'
 });
 
 test('only maximumPacketSize limits a message, and exceeding it keeps the connection', async t => {
-  const { url, servers } = await serve(t, () => undefined, 5);
+  const fixture = new Fixture(t);
+  const { url, servers } = await serve(fixture, () => undefined, 5);
   for (const maximumPacketSize of [undefined, 1_000]) {
-    const client = await connectAsync(url, {
-      protocolVersion: 5,
-      properties: { maximumPacketSize },
-    });
+    const client = owned(
+      fixture,
+      await connectAsync(url, {
+        protocolVersion: 5,
+        properties: { maximumPacketSize },
+      }),
+    );
     servers.at(-1)!.send(publish({ payload: new Uint8Array(17_000_000) }));
     const seen = await new Promise(resolve =>
       client
@@ -349,9 +385,10 @@ test('only maximumPacketSize limits a message, and exceeding it keeps the connec
 });
 
 test('handleAuth answers a challenge', async t => {
+  const fixture = new Fixture(t);
   const properties = { authenticationMethod: 'echo', authenticationData: Uint8Array.of(7) };
   const { url, servers } = await serve(
-    t,
+    fixture,
     ({ type }) => {
       if (type === PacketType.connect)
         return [{ type: PacketType.auth, reasonCode: 0x18, properties }];
@@ -361,7 +398,10 @@ test('handleAuth answers a challenge', async t => {
     },
     5,
   );
-  const client = connect(url, { protocolVersion: 5, properties: { authenticationMethod: 'echo' } });
+  const client = owned(
+    fixture,
+    connect(url, { protocolVersion: 5, properties: { authenticationMethod: 'echo' } }),
+  );
   client.handleAuth = (packet, done) => done(undefined, packet);
   await once(client, 'connect');
   await client.endAsync();
@@ -369,14 +409,16 @@ test('handleAuth answers a challenge', async t => {
 });
 
 test('a silent server causes the error text of MQTT.js', async t => {
-  const { url } = await serve(t, () => []);
+  const fixture = new Fixture(t);
+  const { url } = await serve(fixture, () => []);
   await assert.rejects(connectAsync(url, { connectTimeout: 1 }), { message: 'connack timeout' });
 });
 
 test('authentication and correlation data may be strings', async t => {
+  const fixture = new Fixture(t);
   const properties = { authenticationMethod: 'token' };
   const { url, servers } = await serve(
-    t,
+    fixture,
     ({ type }) => {
       if (type === PacketType.connect)
         return [{ type: PacketType.auth, reasonCode: 0x18, properties }];
@@ -386,10 +428,13 @@ test('authentication and correlation data may be strings', async t => {
     },
     5,
   );
-  const client = connect(url, {
-    protocolVersion: 5,
-    properties: { ...properties, authenticationData: 'first' as never },
-  });
+  const client = owned(
+    fixture,
+    connect(url, {
+      protocolVersion: 5,
+      properties: { ...properties, authenticationData: 'first' as never },
+    }),
+  );
   client.handleAuth = (packet, done) =>
     done(undefined, { ...packet, properties: { authenticationData: 'second' as never } });
   await client.publishAsync('a', '', { qos: 1, properties: { correlationData: 'é' as never } });
@@ -406,8 +451,9 @@ test('authentication and correlation data may be strings', async t => {
 });
 
 test('a map of filters may give the QoS alone', async t => {
-  const { url } = await serve(t, () => undefined);
-  const client = await connectAsync(url);
+  const fixture = new Fixture(t);
+  const { url } = await serve(fixture, () => undefined);
+  const client = owned(fixture, await connectAsync(url));
   assert.deepEqual(await client.subscribeAsync({ a: 1, b: 0 } as never), [
     { topic: 'a', qos: 1 },
     { topic: 'b', qos: 0 },
@@ -415,7 +461,8 @@ test('a map of filters may give the QoS alone', async t => {
   await client.endAsync();
 });
 
-test("an exception from the program's part of an attempt is an 'error' event", async () => {
+test("an exception from the program's part of an attempt is an 'error' event", async t => {
+  const fixture = new Fixture(t);
   const fail = (): never => {
     throw new Error('no token');
   };
@@ -425,7 +472,7 @@ test("an exception from the program's part of an attempt is an 'error' event", a
     () => connect(url, { createWebsocket: fail }),
     () => new MqttClient(fail, {}),
   ]) {
-    const client = start();
+    const client = owned(fixture, start());
     const events: string[] = [];
     client.on('error', ({ message }) => events.push(message));
     await once(client, 'close');
@@ -435,8 +482,9 @@ test("an exception from the program's part of an attempt is an 'error' event", a
 });
 
 test('options that replace `client.options` apply from the next attempt', async t => {
-  const { url } = await serve(t, needsPassword);
-  const client = connect(url, { username: 'ada', password: 'wrong' });
+  const fixture = new Fixture(t);
+  const { url } = await serve(fixture, needsPassword);
+  const client = owned(fixture, connect(url, { username: 'ada', password: 'wrong' }));
   await once(client, 'close');
   client.options = { ...client.options, password: 'right' };
   await once(client.reconnect(), 'connect');
@@ -447,8 +495,12 @@ test('options that replace `client.options` apply from the next attempt', async 
 });
 
 test("a refusal is one 'error' event, however many calls without a callback it fails", async t => {
-  const { url } = await serve(t, needsPassword);
-  const client = connect(url).subscribe('a').publish('a', '').publish('a', '', { qos: 1 });
+  const fixture = new Fixture(t);
+  const { url } = await serve(fixture, needsPassword);
+  const client = owned(
+    fixture,
+    connect(url).subscribe('a').publish('a', '').publish('a', '', { qos: 1 }),
+  );
   const codes: unknown[] = [];
   client.on('error', ({ code }) => codes.push(code));
   await assert.rejects(client.publishAsync('a', '', { qos: 1 }), { code: 4 });

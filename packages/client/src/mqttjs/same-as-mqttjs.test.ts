@@ -8,6 +8,7 @@ import { accepting, publish, type Script, ScriptedServer } from '../testing/scri
 import { connect } from './connect.ts';
 import type { IClientOptions, MqttClient } from './mqtt-client.ts';
 import './node-platform.ts';
+import { Fixture } from '@godwit/testkit/fixture';
 import { Store } from './store.ts';
 
 const obliging: Script = () => undefined;
@@ -15,14 +16,17 @@ const byHand = { clientId: 'valve', clean: false, reconnectPeriod: 0 };
 
 /** A client and its server. `servers` has one entry for each connection. */
 async function start(t: TestContext, options: IClientOptions, ...scripts: Script[]) {
+  const fixture = new Fixture(t);
   const servers: ScriptedServer[] = [];
-  const listener = await listenTcp({ host: '127.0.0.1', port: 0 }, stream => {
-    const script = scripts[servers.length] ?? obliging;
-    servers.push(new ScriptedServer(stream, options.protocolVersion ?? 4, script));
-  });
+  const listener = fixture.own(
+    await listenTcp({ host: '127.0.0.1', port: 0 }, stream => {
+      const script = scripts[servers.length] ?? obliging;
+      servers.push(new ScriptedServer(stream, options.protocolVersion ?? 4, script));
+    }),
+  );
   const url = `mqtt://127.0.0.1:${listener.port}`;
   const client = connect(url, options);
-  t.after(() => client.endAsync(true).then(() => listener.close()));
+  fixture.defer(() => client.endAsync(true));
   return { client, servers, url };
 }
 

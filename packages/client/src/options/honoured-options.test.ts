@@ -4,6 +4,7 @@ import { once } from 'node:events';
 import { type AddressInfo, createServer } from 'node:net';
 import { test } from 'node:test';
 import { PacketType } from '@godwit/protocol';
+import { Fixture } from '@godwit/testkit/fixture';
 import { createClient } from '../connect.ts';
 import { connect } from '../connect-on-node.ts';
 import { meet } from '../testing/scripted-server.ts';
@@ -16,6 +17,7 @@ test('the standard WebSocket refuses the options of Node', () => {
 });
 
 test('on Node, the main entry takes a WebSocket through the proxy', async t => {
+  const fixture = new Fixture(t);
   let request = '';
   const proxy = createServer(socket =>
     socket.once('data', bytes => {
@@ -23,7 +25,7 @@ test('on Node, the main entry takes a WebSocket through the proxy', async t => {
       socket.destroy();
     }),
   );
-  t.after(() => proxy.close());
+  fixture.defer(() => proxy.close());
   await once(proxy.listen(0, '127.0.0.1'), 'listening');
   const options: object = { proxy: `http://127.0.0.1:${(proxy.address() as AddressInfo).port}` };
   await assert.rejects(connect('ws://127.0.0.1:1', options), { code: 'connect-failed' });

@@ -10,6 +10,7 @@ import {
   type ProtocolVersion,
 } from '@godwit/protocol';
 import { SeededRandom, VirtualClock } from '@godwit/testkit';
+import { Fixture } from '@godwit/testkit/fixture';
 import { memoryPair } from '@godwit/transport';
 import type { Client } from '../client.ts';
 import { createClient, type ServerUrls } from '../connect.ts';
@@ -57,7 +58,7 @@ export class ScriptedNetwork {
       clock: this.clock,
       random: new SeededRandom(1),
     });
-    t.after(async () => {
+    new Fixture(t).defer(async () => {
       const closed = client.close({ signal: AbortSignal.abort() });
       await this.clock.settle();
       await closed;

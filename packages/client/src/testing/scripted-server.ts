@@ -14,6 +14,7 @@ import {
   type PublishPacket,
 } from '@godwit/protocol';
 import { type PacketOf, SeededRandom, VirtualClock } from '@godwit/testkit';
+import { Fixture } from '@godwit/testkit/fixture';
 import { type ByteStream, memoryPair } from '@godwit/transport';
 import type { Client } from '../client.ts';
 import { createClient } from '../connect.ts';
@@ -178,7 +179,7 @@ export async function meet(
 ): Promise<Meeting> {
   const { server, clock, options: needed } = stage(options.protocolVersion, script);
   const client = createClient('memory://server', { ...options, ...needed });
-  t.after(async () => {
+  new Fixture(t).defer(async () => {
     const closed = client.close();
     server.destroy();
     await clock.settle();

@@ -3,6 +3,7 @@ import { once } from 'node:events';
 import type { AddressInfo } from 'node:net';
 import { Broker } from '@godwit/broker';
 import { systemClock } from '@godwit/runtime';
+import type { Fixture } from '@godwit/testkit/fixture';
 import { memoryPair } from '@godwit/transport';
 import { listenWebSocket } from '@godwit/transport/node';
 import { type WebSocket, WebSocketServer } from 'ws';
@@ -11,16 +12,12 @@ import { urlTarget } from '../target/url-target.ts';
 
 const host = '127.0.0.1';
 
-/** A target that has to be closed. */
-export type ClosingTarget = Required<Pick<Target, 'close' | 'openWebSocket'>> & Target;
-
-export async function webSocketTarget(): Promise<ClosingTarget> {
-  const broker = new Broker();
-  const listener = await listenWebSocket({ host, port: 0 }, stream => broker.accept(stream));
-  return withClose(`ws://${listener.address}/mqtt`, async () => {
-    await listener.close();
-    await broker.close();
-  });
+export async function webSocketTarget(fixture: Fixture): Promise<Target> {
+  const broker = fixture.own(new Broker());
+  const listener = fixture.own(
+    await listenWebSocket({ host, port: 0 }, stream => broker.accept(stream)),
+  );
+  return urlTarget(`ws://${listener.address}/mqtt`);
 }
 
 /** What a server does wrong. */
@@ -32,8 +29,8 @@ export interface Flaw {
   readonly alignsFrames?: boolean;
 }
 
-export async function flawedTarget(flaw: Flaw): Promise<ClosingTarget> {
-  const broker = new Broker();
+export async function flawedTarget(fixture: Fixture, flaw: Flaw): Promise<Target> {
+  const broker = fixture.own(new Broker());
   const server = new WebSocketServer({
     host,
     port: 0,
@@ -41,12 +38,12 @@ export async function flawedTarget(flaw: Flaw): Promise<ClosingTarget> {
   });
   server.on('connection', webSocket => attach(webSocket, broker, flaw));
   await once(server, 'listening');
-  return withClose(`ws://${host}:${(server.address() as AddressInfo).port}`, async () => {
-    await broker.close();
+  fixture.defer(() => {
     for (const client of server.clients) client.terminate();
     server.close();
-    await once(server, 'close');
+    return once(server, 'close');
   });
+  return urlTarget(`ws://${host}:${(server.address() as AddressInfo).port}`);
 }
 
 function attach(webSocket: WebSocket, broker: Broker, flaw: Flaw): void {
@@ -64,9 +61,4 @@ function attach(webSocket: WebSocket, broker: Broker, flaw: Flaw): void {
     else if (flaw.alignsFrames === true && data.length !== 2 + data[1]) webSocket.close(1002);
     else near.write(data);
   });
-}
-
-function withClose(url: string, close: () => Promise<void>): ClosingTarget {
-  const { clock, open, openWebSocket } = urlTarget(url);
-  return { clock, open, openWebSocket: openWebSocket!, close };
 }

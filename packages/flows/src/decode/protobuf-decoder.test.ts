@@ -1,21 +1,18 @@
 import { deepEqual, equal, match, notEqual, ok, rejects } from 'node:assert/strict';
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { dirname, join } from 'node:path';
+import { join } from 'node:path';
 import { after, test } from 'node:test';
+import { Fixture } from '@godwit/testkit/fixture';
 import { type Fields, protobufBytes } from '@godwit/testkit/sparkplug';
 import fc from 'fast-check';
 import { checkFlows, checkProtoFiles, tryDecoding } from '../index.ts';
 import { formatJson } from '../rules/exact-json.ts';
 import { openProtobuf } from './protobuf-decoder.ts';
 
-const folder = mkdtempSync(join(tmpdir(), 'godwit-proto-'));
-after(() => rmSync(folder, { recursive: true }));
+const shared = new Fixture({ after });
+const { folder } = shared;
 
 function save(name: string, text: string | Uint8Array): string {
-  mkdirSync(dirname(join(folder, name)), { recursive: true });
-  writeFileSync(join(folder, name), text);
-  return join(folder, name);
+  return shared.write(name, text);
 }
 
 const place =

@@ -4,6 +4,7 @@ import { type AddressInfo, createServer } from 'node:net';
 import { test } from 'node:test';
 import { rootCertificates } from 'node:tls';
 import { systemClock } from '@godwit/runtime';
+import { Fixture } from '@godwit/testkit/fixture';
 import { kindOf } from './kinds.ts';
 
 const tlsHandshake = /^1603/;
@@ -18,15 +19,18 @@ for (const [address, place, expected] of [
   ['s3://lake?endpoint=http://HOST', 'a', tlsHandshake],
   ['postgres://HOST/db?sslmode=disable', 'a', postgresSslRequest],
 ] as const) {
-  test(`${address} with ca sends nothing in plain text`, async () => {
+  test(`${address} with ca sends nothing in plain text`, async t => {
+    const fixture = new Fixture(t);
     const firstBytes: string[] = [];
-    await using server = createServer(socket =>
-      socket
-        .on('error', () => {})
-        .once('data', bytes => {
-          firstBytes.push(bytes.toString('hex'));
-          socket.end('Not TLS, but plain text');
-        }),
+    const server = fixture.own(
+      createServer(socket =>
+        socket
+          .on('error', () => {})
+          .once('data', bytes => {
+            firstBytes.push(bytes.toString('hex'));
+            socket.end('Not TLS, but plain text');
+          }),
+      ),
     );
     await once(server.listen(0, '127.0.0.1'), 'listening');
     const url = new URL(

@@ -1,6 +1,7 @@
 import { rejects } from 'node:assert/strict';
 import { test } from 'node:test';
 import { VirtualClock } from '@godwit/testkit';
+import { Fixture } from '@godwit/testkit/fixture';
 import type { FlowJob, FlowPort } from '../run/flow-port.ts';
 import { FlowThread } from './flow-thread.ts';
 
@@ -10,8 +11,8 @@ function jobTo(to: string): FlowJob {
 }
 
 test('when the thread dies all its runs fail, and the next run gets a new thread', async t => {
-  const thread = new FlowThread(new VirtualClock());
-  t.after(() => thread.close());
+  const fixture = new Fixture(t);
+  const thread = fixture.own(new FlowThread(new VirtualClock()));
   const start = (to: string) => {
     const stop = new AbortController();
     const { promise: connected, resolve } = Promise.withResolvers<void>();
