@@ -2,16 +2,13 @@
  * A page in Debian's Chromium with our client, bundled by esbuild, as the global `mqtt`. Collects
  * page errors.
  */
-import { once } from 'node:events';
-import { mkdtempDisposable } from 'node:fs/promises';
-import { createServer, type Server, type ServerResponse } from 'node:http';
-import type { AddressInfo } from 'node:net';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
-import { build } from 'esbuild';
-import { type Browser, type BrowserContext, chromium, type Page } from 'playwright-core';
+import { createServer, type ServerResponse } from 'node:http';
+import { Fixture } from '@godwit/testkit/fixture';
+import { build, stop as stopEsbuild } from 'esbuild';
+import { type BrowserContext, chromium, type Page } from 'playwright-core';
 import { assembleClient } from '../../tools/distribution/client-package.ts';
 import { isInstalled } from './installed.ts';
+import { listenLocally } from './listen-locally.ts';
 
 /** A browser global, for the functions that `evaluate` runs in the page. */
 declare const XMLHttpRequest: new () => {
@@ -29,15 +26,16 @@ export const chromiumMissing = isInstalled('test', '-x', executablePath)
 
 /** The published client, with SCRAM and its store, as a script that sets the global `mqtt`. */
 async function bundledClient(): Promise<string> {
-  await using folder = await mkdtempDisposable(join(tmpdir(), 'godwit-page-'));
-  await assembleClient(join(folder.path, 'node_modules/@godwit/client'));
+  await using fixture = new Fixture();
+  fixture.defer(stopEsbuild);
+  await assembleClient(fixture.path('node_modules/@godwit/client'));
   const { outputFiles } = await build({
     stdin: {
       contents: `export * from '@godwit/client';
         export * from '@godwit/client/indexed-db';
         export * as mqttjs from '@godwit/client/mqttjs-page';
         export * from '@godwit/client/scram';`,
-      resolveDir: folder.path,
+      resolveDir: fixture.folder,
     },
     bundle: true,
     minify: true,
@@ -50,30 +48,24 @@ async function bundledClient(): Promise<string> {
   return outputFiles[0].text;
 }
 
-export class BrowserPage implements AsyncDisposable {
-  page: Page;
-  readonly context: BrowserContext;
+export class BrowserPage extends Fixture {
+  page!: Page;
+  context!: BrowserContext;
+  origin = '';
   /** Console errors and uncaught exceptions. */
-  readonly complaints: string[];
-  readonly #browser: Browser;
-  readonly #server: Server;
+  readonly complaints: string[] = [];
   /** The pending response to the synchronous request that blocks the page. */
   #sleeping: ServerResponse | undefined;
 
-  private constructor(browser: Browser, context: BrowserContext, page: Page, server: Server) {
-    this.#browser = browser;
-    this.context = context;
-    this.page = page;
-    this.#server = server;
-    this.complaints = [];
-    this.#listen();
+  static open(): Promise<BrowserPage> {
+    return new BrowserPage().setUp(page => page.#start());
   }
 
-  static async open(): Promise<BrowserPage> {
+  async #start(): Promise<void> {
     const script = await bundledClient();
     const server = createServer(({ url }, response) => {
       if (url === '/sleep') {
-        opened.#sleeping = response;
+        this.#sleeping = response;
         return;
       }
       const isScript = url === '/client.js';
@@ -81,20 +73,22 @@ export class BrowserPage implements AsyncDisposable {
       const body =
         '<!doctype html><link rel="icon" href="data:,"><script src="client.js"></script>';
       response.setHeader('content-type', `${type}; charset=utf-8`).end(isScript ? script : body);
-    }).listen(0, host);
-    await once(server, 'listening');
+    });
+    this.origin = `http://${host}:${await listenLocally(this, server)}`;
     // chromium has no sandbox for root
     const args = ['--no-sandbox', '--disable-dev-shm-usage'];
-    const browser = await chromium.launch({ executablePath, args });
-    const context = await browser.newContext({ ignoreHTTPSErrors: true });
-    const opened = new BrowserPage(browser, context, await context.newPage(), server);
-    await opened.page.goto(opened.origin);
-    return opened;
+    const browser = this.own(await chromium.launch({ executablePath, args }));
+    this.context = await browser.newContext({ ignoreHTTPSErrors: true });
+    await this.#openPage();
   }
 
   /** Closes the page without notifying its scripts, and opens a new page. */
   async reopen(): Promise<void> {
     await this.page.close();
+    await this.#openPage();
+  }
+
+  async #openPage(): Promise<void> {
     this.page = await this.context.newPage();
     this.#listen();
     await this.page.goto(this.origin);
@@ -118,16 +112,5 @@ export class BrowserPage implements AsyncDisposable {
 
   wake(): void {
     this.#sleeping?.end();
-  }
-
-  get origin(): string {
-    return `http://${host}:${(this.#server.address() as AddressInfo).port}`;
-  }
-
-  async [Symbol.asyncDispose](): Promise<void> {
-    await this.#browser.close();
-    this.#server.closeAllConnections();
-    this.#server.close();
-    await once(this.#server, 'close');
   }
 }

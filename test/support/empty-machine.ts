@@ -4,10 +4,10 @@
  * ports and paths, but cannot change the host or reach another one. Needs Linux with namespaces.
  */
 import { spawnSync } from 'node:child_process';
-import { mkdirSync, mkdtempSync, rmdirSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
-import { Program } from '@godwit/testkit/program';
+import { Fixture } from '@godwit/testkit/fixture';
+import type { Program } from '@godwit/testkit/program';
 
 const checkout = join(import.meta.dirname, '../..');
 const compiled = join(checkout, '.cache/compiled');
@@ -45,8 +45,9 @@ export interface Result {
 }
 
 export class EmptyMachine implements AsyncDisposable {
-  readonly #folder = mkdtempSync(join(tmpdir(), 'godwit-machine-'));
+  readonly #fixture = new Fixture();
   readonly #shell: Program;
+  #isBusy = false;
 
   /** Whether this system lets a test create the namespaces. */
   static isPossible(): boolean {
@@ -55,17 +56,22 @@ export class EmptyMachine implements AsyncDisposable {
 
   constructor() {
     mkdirSync(compiled, { recursive: true });
-    const args = [this.#folder, checkout, process.execPath, compiled];
-    this.#shell = new Program('unshare', [...namespaces, 'sh', '-c', boot, 'boot', ...args]);
+    const args = [this.#fixture.folder, checkout, process.execPath, compiled];
+    const command = [...namespaces, 'sh', '-c', boot, 'boot', ...args];
+    this.#shell = this.#fixture.spawn('unshare', command);
+    // `unshare` waits for the machine's processes only if the shell ends by itself.
+    this.#fixture.defer(() => (this.#isBusy ? undefined : this.#shell.input('').outcome));
   }
 
   /** Runs a command line. Variables and the current folder last until the next one. */
   async run(command: string, input = ''): Promise<Result> {
+    this.#isBusy = true;
     this.#shell.write(
       `eval ${quoted(command)} < <(printf %s ${quoted(input)}) > /run/output 2>&1\n` +
         'echo "ended $? $(base64 -w0 /run/output)"; rm /run/output\n',
     );
     const [, code, output] = (await this.#shell.line(/^ended /)).split(' ');
+    this.#isBusy = false;
     return { code: Number(code), output: Buffer.from(output, 'base64').toString() };
   }
 
@@ -81,9 +87,8 @@ export class EmptyMachine implements AsyncDisposable {
   }
 
   /** Ends the shell, and with it every process of the machine. */
-  async [Symbol.asyncDispose](): Promise<void> {
-    await this.#shell.stop();
-    rmdirSync(this.#folder);
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.#fixture.close();
   }
 }
 

@@ -1,14 +1,11 @@
 /** Proxies that we did not write: Debian's microsocks (SOCKS 5) and tinyproxy (HTTP CONNECT). */
 
 import { once } from 'node:events';
-import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { connect } from 'node:net';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import { freePort } from '@godwit/testkit/free-port';
-import { Program } from '@godwit/testkit/program';
 import { deadlineMs } from './inbox.ts';
 import { isInstalled } from './installed.ts';
+import { startOwned } from './start-owned.ts';
 
 const host = '127.0.0.1';
 
@@ -27,33 +24,26 @@ export interface RunningProxy extends AsyncDisposable {
   readonly address: string;
 }
 
-export async function startMicrosocks(user?: ProxyUser): Promise<RunningProxy> {
-  const port = await freePort();
-  const login = user === undefined ? [] : ['-u', user.name, '-P', user.password];
-  const program = new Program('microsocks', ['-i', host, '-p', `${port}`, ...login]);
-  await listening(port);
-  return {
-    address: `${host}:${port}`,
-    [Symbol.asyncDispose]: () => program.stop('SIGTERM'),
-  };
+export function startMicrosocks(user?: ProxyUser): Promise<RunningProxy> {
+  return startOwned(async fixture => {
+    const port = await freePort();
+    const login = user === undefined ? [] : ['-u', user.name, '-P', user.password];
+    fixture.spawn('microsocks', ['-i', host, '-p', `${port}`, ...login]);
+    await listening(port);
+    return { address: `${host}:${port}` };
+  });
 }
 
-export async function startTinyproxy(user?: ProxyUser): Promise<RunningProxy> {
-  const folder = await mkdtemp(join(tmpdir(), 'godwit-interop-'));
-  const port = await freePort();
-  const settings = [`Port ${port}`, `Listen ${host}`, 'Timeout 60', 'MaxClients 20'];
-  if (user !== undefined) settings.push(`BasicAuth ${user.name} ${user.password}`);
-  const config = join(folder, 'tinyproxy.conf');
-  await writeFile(config, `${settings.join('\n')}\n`);
-  const program = new Program('tinyproxy', ['-d', '-c', config]);
-  await listening(port);
-  return {
-    address: `${host}:${port}`,
-    async [Symbol.asyncDispose]() {
-      await program.stop('SIGTERM');
-      await rm(folder, { recursive: true });
-    },
-  };
+export function startTinyproxy(user?: ProxyUser): Promise<RunningProxy> {
+  return startOwned(async fixture => {
+    const port = await freePort();
+    const settings = [`Port ${port}`, `Listen ${host}`, 'Timeout 60', 'MaxClients 20'];
+    if (user !== undefined) settings.push(`BasicAuth ${user.name} ${user.password}`);
+    const config = fixture.write('tinyproxy.conf', `${settings.join('\n')}\n`);
+    fixture.spawn('tinyproxy', ['-d', '-c', config]);
+    await listening(port);
+    return { address: `${host}:${port}` };
+  });
 }
 
 /**

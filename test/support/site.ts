@@ -1,10 +1,10 @@
 /** A server in a temporary folder, with MQTT.js clients and the `godwit` command, for one test. */
 import assert from 'node:assert/strict';
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { readConfig, Server } from '@godwit/server';
+import type { Clock } from '@godwit/runtime';
+import { type Config, defaultConfig, readConfig, Server } from '@godwit/server';
 import { type RunningServer, startServer } from '@godwit/server/threads';
+import { Fixture } from '@godwit/testkit/fixture';
 import { Program } from '@godwit/testkit/program';
 import mqtt, { type IClientOptions, type MqttClient } from 'mqtt';
 import { Inbox } from './inbox.ts';
@@ -19,25 +19,20 @@ export function godwit(args: readonly string[], input = '', env = {}): Promise<s
   return new Program(process.execPath, [launcher, ...args], { env }).input(input).finish();
 }
 
-export class Site implements AsyncDisposable {
-  readonly folder: string = mkdtempSync(join(tmpdir(), 'godwit-site-'));
-  readonly dataDir: string = join(this.folder, 'data');
+export class Site extends Fixture {
   log = '';
   readonly #lines = new Inbox<string>();
   #running: RunningServer | undefined;
   readonly #clients: MqttClient[] = [];
 
+  get dataDir(): string {
+    return this.path('data');
+  }
+
   /** The running server, which must have no threads. */
   get server(): Server {
     assert.ok(this.#running instanceof Server, 'no server without threads is running');
     return this.#running;
-  }
-
-  /** Writes a file, with `@/` standing for the folder. @returns its path */
-  write(name: string, text: string): string {
-    const file = join(this.folder, name);
-    writeFileSync(file, text.replaceAll('@/', `${this.folder}/`));
-    return file;
   }
 
   /** Starts a server with a listener and an admin port. `toml` continues the listener's table. */
@@ -51,18 +46,34 @@ export class Site implements AsyncDisposable {
   }
 
   /** Stops the previous server, and starts one from `file` and the settings in `set`. */
-  async startWith(
+  startWith(
     file: string,
     set = ['admin.port=0', 'limits.loopDelayMaxMs=0'],
   ): Promise<RunningServer> {
+    return this.#replace(async stream => startServer(await readConfig({ file, set }), stream));
+  }
+
+  /** Stops the previous server, and starts one without threads from the defaults and `changes`. */
+  serveConfig(changes: Partial<Config>, clock?: Clock): Promise<Server> {
+    const listeners = [{ ...defaultConfig.listeners[0], port: 0 }];
+    return this.#replace(stream =>
+      Server.start({ ...defaultConfig, listeners, ...changes }, stream, clock),
+    );
+  }
+
+  async #replace<T extends RunningServer>(
+    start: (stream: { write(line: string): void }) => Promise<T>,
+  ): Promise<T> {
     await this.stop();
     const write = (line: string): void => {
       this.log += line;
       this.#lines.push(line);
     };
-    this.#running = await startServer(await readConfig({ file, set }), { write });
-    await this.#running.log.open();
-    return this.#running;
+    const running = await start({ write });
+    this.#running = running;
+    this.defer(() => this.stop());
+    await running.log.open();
+    return running;
   }
 
   /** Connects to the first listener. @param received grows by `TOPIC PAYLOAD` lines */
@@ -76,7 +87,7 @@ export class Site implements AsyncDisposable {
 
   connectTo(url: string, options: IClientOptions = {}, received?: string[]): Promise<MqttClient> {
     const client = mqtt.connect(url, { protocolVersion: 5, reconnectPeriod: 0, ...options });
-    this.#clients.push(client);
+    this.#clients.push(this.own(client, () => client.end(true)));
     client.on('message', (topic, payload) => received?.push(`${topic} ${payload.toString()}`));
     return new Promise((resolve, reject) => {
       client.on('connect', () => resolve(client)).on('error', reject);
@@ -110,10 +121,5 @@ export class Site implements AsyncDisposable {
     for (const client of this.#clients.splice(0)) client.end(true);
     await this.#running?.close();
     this.#running = undefined;
-  }
-
-  async [Symbol.asyncDispose](): Promise<void> {
-    await this.stop();
-    rmSync(this.folder, { recursive: true });
   }
 }

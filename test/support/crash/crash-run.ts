@@ -5,6 +5,7 @@
  */
 import { type Clock, sleep } from '@godwit/runtime';
 import { SeededRandom } from '@godwit/testkit';
+import { Fixture } from '@godwit/testkit/fixture';
 import { ExpiryStrand } from './expiry.ts';
 import { Faults } from './faults.ts';
 import { runFieldDevice } from './field-device.ts';
@@ -55,12 +56,15 @@ const lifeMs = [30, 1_200] as const;
 
 export async function crashRun(options: CrashOptions): Promise<CrashResult> {
   const { victim, clock, seed, cycles, countOnly = false, say = () => {} } = options;
+  await using fixture = new Fixture();
+  fixture.own(victim);
   const faults = new Faults();
   const random = new SeededRandom(seed);
   const context: StrandContext = { clock, random, faults, hasHomes: options.hasHomes };
   const traffic = new Traffic(context);
   const others = [RetainedStrand, WillStrand, ExpiryStrand].map(Kind => new Kind(context));
   const strands: Strand[] = [traffic, ...others];
+  for (const strand of strands) fixture.own(strand);
   let early = 0;
   let isWanted = false;
   const begin = (): Life => {
@@ -89,38 +93,33 @@ export async function crashRun(options: CrashOptions): Promise<CrashResult> {
     isWanted = true;
     await stop(life, strands);
   };
-  try {
-    for (faults.cycle = 1; faults.cycle <= cycles; faults.cycle += 1) {
-      if (faults.cycle % settleEvery === restartCycle) {
-        for (const sign of [1, -1]) await restart(sign * random.int(1, 400) * dayMs);
-      }
-      const life = begin();
-      if (random.chance(earlyChance)) {
-        early += 1;
-        await sleep(clock, random.int(...earlyMs));
-      } else if (await listen(life, strands, faults)) {
-        await sleep(clock, random.int(...lifeMs));
-        if (faults.cycle % settleEvery === 0) {
-          await Promise.all(strands.map(strand => strand.settle()));
-          if (faults.cycle >= deviceCycle) await visit(life);
-          for (const strand of strands) strand.up(await life.listening);
-          await sleep(clock, random.int(...lifeMs));
-        }
-      }
-      isWanted = true;
-      await life.kill();
-      for (const strand of strands) strand.down();
-      if (faults.total > 0 && !countOnly) break;
+  for (faults.cycle = 1; faults.cycle <= cycles; faults.cycle += 1) {
+    if (faults.cycle % settleEvery === restartCycle) {
+      for (const sign of [1, -1]) await restart(sign * random.int(1, 400) * dayMs);
     }
     const life = begin();
-    await settle(life);
-    for (const strand of strands) strand.close();
+    if (random.chance(earlyChance)) {
+      early += 1;
+      await sleep(clock, random.int(...earlyMs));
+    } else if (await listen(life, strands, faults)) {
+      await sleep(clock, random.int(...lifeMs));
+      if (faults.cycle % settleEvery === 0) {
+        await Promise.all(strands.map(strand => strand.settle()));
+        if (faults.cycle >= deviceCycle) await visit(life);
+        for (const strand of strands) strand.up(await life.listening);
+        await sleep(clock, random.int(...lifeMs));
+      }
+    }
     isWanted = true;
-    await life.stop();
-  } finally {
-    for (const strand of strands) strand.close();
-    await victim.remove();
+    await life.kill();
+    for (const strand of strands) strand.down();
+    if (faults.total > 0 && !countOnly) break;
   }
+  const life = begin();
+  await settle(life);
+  for (const strand of strands) strand.close();
+  isWanted = true;
+  await life.stop();
   return resultOf(traffic.ledger, early);
 }
 

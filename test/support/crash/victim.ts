@@ -1,14 +1,13 @@
 /** The broker that is killed: its process, its data folder, and how it is started again. */
 
-import { mkdtemp, rename, rm, writeFile } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { rename, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import { freePort } from '@godwit/testkit/free-port';
 import { startMosquitto } from '@godwit/testkit/mosquitto';
-import { Program } from '@godwit/testkit/program';
+import type { Program } from '@godwit/testkit/program';
+import { launcher } from '../site.ts';
+import { startOwned } from '../start-owned.ts';
 
-const launcher = fileURLToPath(new URL('../../../packages/cli/bin/godwit.js', import.meta.url));
 const lifeMs = 3_600_000;
 
 /** One run of the broker process. */
@@ -24,13 +23,13 @@ export interface Life {
   stop(): Promise<void>;
 }
 
-export interface Victim {
+/** Closing a victim kills its broker and removes its folder. */
+export interface Victim extends AsyncDisposable {
   /** The folder with the broker's data and configuration. */
   readonly folder: string;
   start(): Life;
   /** Sets the broker's calendar this far ahead of the true time. Absent where that is not possible. */
   setCalendar?(errorMs: number): Promise<void>;
-  remove(): Promise<void>;
 }
 
 /** Preloaded into the broker: adds the number in the file `calendar` to the system's date. */
@@ -57,62 +56,64 @@ ack = "memory"
  * `godwit serve --data-dir`, from this checkout.
  * @param under a command line that runs another one
  */
-export async function godwitVictim(
+export function godwitVictim(
   under: (folder: string) => readonly string[] = () => [],
 ): Promise<Victim> {
-  const folder = await mkdtemp(join(tmpdir(), 'godwit-crash-'));
-  const config = join(folder, 'godwit.toml');
-  await writeFile(config, godwitConfig);
-  const serve = [launcher, 'serve', '-p', '0', '-c', config, '--data-dir', join(folder, 'data')];
-  const calendar = join(folder, 'calendar');
-  const setCalendar = async (errorMs: number): Promise<void> => {
-    await writeFile(`${calendar}.new`, `${errorMs}`);
-    await rename(`${calendar}.new`, calendar);
-  };
-  await setCalendar(0);
-  await writeFile(`${calendar}.cjs`, calendarModule);
-  const node = [process.execPath, '--require', `${calendar}.cjs`];
-  const [command, ...args] = [...under(folder), ...node, ...serve];
-  return {
-    setCalendar,
-    folder,
-    start() {
-      const program = new Program(command, args, { lifeMs });
-      const port = (line: string): number => Number(/:(\d+)$/.exec(line)![1]);
-      return lifeOf(program, program.line(/listening on/).then(port));
-    },
-    remove: () => rm(folder, { recursive: true, force: true }),
-  };
+  return startOwned(async fixture => {
+    const { folder } = fixture;
+    const config = fixture.write('godwit.toml', godwitConfig);
+    const serve = [launcher, 'serve', '-p', '0', '-c', config, '--data-dir', join(folder, 'data')];
+    const calendar = join(folder, 'calendar');
+    const setCalendar = async (errorMs: number): Promise<void> => {
+      await writeFile(`${calendar}.new`, `${errorMs}`);
+      await rename(`${calendar}.new`, calendar);
+    };
+    await setCalendar(0);
+    await writeFile(`${calendar}.cjs`, calendarModule);
+    const node = [process.execPath, '--require', `${calendar}.cjs`];
+    const [command, ...args] = [...under(folder), ...node, ...serve];
+    return {
+      setCalendar,
+      folder,
+      start() {
+        const program = fixture.spawn(command, args, { lifeMs });
+        const port = (line: string): number => Number(/:(\d+)$/.exec(line)![1]);
+        return lifeOf(program, program.line(/listening on/).then(port));
+      },
+    };
+  });
 }
 
 /** Mosquitto with persistence and its default save interval. */
-export async function mosquittoVictim(): Promise<Victim> {
-  const folder = await mkdtemp(join(tmpdir(), 'godwit-crash-'));
-  const port = await freePort();
-  const settings = [
-    'persistence true',
-    `persistence_location ${folder}/`,
-    'max_queued_messages 0',
-    'user root',
-  ];
-  return {
-    folder,
-    start() {
-      const running = startMosquitto({ folder, port, settings });
-      const stop = async (signal: 'SIGKILL' | 'SIGTERM'): Promise<void> =>
-        (await running).stop(signal);
-      return {
-        listening: running.then(() => port),
-        ended: running.then(async ({ ended }) => {
-          await ended;
-          return new Error('mosquitto ended');
-        }),
-        kill: () => stop('SIGKILL'),
-        stop: () => stop('SIGTERM'),
-      };
-    },
-    remove: () => rm(folder, { recursive: true, force: true }),
-  };
+export function mosquittoVictim(): Promise<Victim> {
+  return startOwned(async fixture => {
+    const { folder } = fixture;
+    const port = await freePort();
+    const settings = [
+      'persistence true',
+      `persistence_location ${folder}/`,
+      'max_queued_messages 0',
+      'user root',
+    ];
+    return {
+      folder,
+      start() {
+        const running = startMosquitto({ folder, port, settings });
+        fixture.defer(async () => (await running.catch(() => {}))?.stop('SIGKILL'));
+        const stop = async (signal: 'SIGKILL' | 'SIGTERM'): Promise<void> =>
+          (await running).stop(signal);
+        return {
+          listening: running.then(() => port),
+          ended: running.then(async ({ ended }) => {
+            await ended;
+            return new Error('mosquitto ended');
+          }),
+          kill: () => stop('SIGKILL'),
+          stop: () => stop('SIGTERM'),
+        };
+      },
+    };
+  });
 }
 
 function lifeOf(program: Program, listening: Promise<number>): Life {

@@ -2,11 +2,9 @@
 
 import { equal } from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
-import { mkdtemp, rm, writeFile } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { Program } from '@godwit/testkit/program';
+import { Fixture } from '@godwit/testkit/fixture';
+import { launcher } from '../site.ts';
 
 const root = fileURLToPath(new URL('../../..', import.meta.url));
 
@@ -22,7 +20,7 @@ export const doorkeeper = { name: 'cleo', password: user.password } as const;
 const passwordHash =
   '$argon2id$v=19$m=19456,t=2,p=1$BLQZ/78w1SZGln8s+pqgmQ$MYwUkVz/9E22+RTkGYCwUXqBR7E0bIJ892PSS/Pc4+I';
 
-const config = (folder: string): string => `
+const config = `
 [auth]
 allowAnonymous = "always"
 
@@ -31,13 +29,13 @@ type = "store"
 
 [[authenticators]]
 type = "password"
-file = "${folder}/users"
+file = "@/users"
 
 [storage]
-dataDir = "${folder}/data"
+dataDir = "@/data"
 
 [acl]
-file = "${folder}/acl.toml"
+file = "@/acl.toml"
 store = true
 
 [[bans]]
@@ -85,39 +83,28 @@ allow = ["publish", "subscribe"]
 topics = "#"
 `;
 
-export class Godwit implements AsyncDisposable {
+export class Godwit extends Fixture {
   /** As `mqtt://127.0.0.1:1883`. */
-  readonly mqttUrl: string;
+  mqttUrl = '';
   /** As `http://127.0.0.1:9090`. */
-  readonly adminUrl: string;
+  adminUrl = '';
   /** The configuration file, which tests may append to. */
-  readonly configFile: string;
-  readonly #program: Program;
-  readonly #folder: string;
+  configFile = '';
 
   /** @param moreConfig TOML that is appended to the configuration */
-  static async start(moreConfig = ''): Promise<Godwit> {
-    const folder = await mkdtemp(join(tmpdir(), 'godwit-dashboard-'));
-    const file = join(folder, 'godwit.toml');
-    await writeFile(file, config(folder) + moreConfig);
-    await writeFile(join(folder, 'acl.toml'), rules);
-    await writeFile(join(folder, 'users'), `keeper:${passwordHash}\n`);
-    const launcher = join(root, 'packages', 'cli', 'bin', 'godwit.js');
-    const options = ['serve', '--config', file, '--port', '0', '--admin', '0'];
-    const program = new Program(process.execPath, [launcher, ...options]);
-    const urls = [
-      await program.says(/(mqtt:\S+)\n/),
-      await program.says(/administered at (\S+)\n/),
-    ];
-    return new Godwit(urls, program, folder);
+  static start(moreConfig = ''): Promise<Godwit> {
+    return new Godwit().setUp(godwit => godwit.#start(moreConfig));
   }
 
-  private constructor([mqttUrl, adminUrl]: string[], program: Program, folder: string) {
-    this.mqttUrl = mqttUrl;
-    this.adminUrl = adminUrl;
-    this.#program = program;
-    this.#folder = folder;
-    this.configFile = join(folder, 'godwit.toml');
+  async #start(moreConfig: string): Promise<void> {
+    this.configFile = this.write('godwit.toml', config + moreConfig);
+    this.write('acl.toml', rules);
+    this.write('users', `keeper:${passwordHash}\n`);
+    const options = ['serve', '--config', this.configFile, '--port', '0', '--admin', '0'];
+    const program = this.spawn(process.execPath, [launcher, ...options]);
+    this.mqttUrl = await program.says(/(mqtt:\S+)\n/);
+    this.adminUrl = await program.says(/administered at (\S+)\n/);
+    this.defer(() => program.stop('SIGTERM'));
   }
 
   /** Lets clients in by these names and a password, each with the groups it is in. */
@@ -137,10 +124,5 @@ export class Godwit implements AsyncDisposable {
       const { status } = await post('/users', { name, password, groups }, cookie);
       equal(status, 200);
     }
-  }
-
-  async [Symbol.asyncDispose](): Promise<void> {
-    await this.#program.stop('SIGTERM');
-    await rm(this.#folder, { recursive: true, force: true });
   }
 }

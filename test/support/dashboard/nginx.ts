@@ -1,10 +1,7 @@
 /** Debian's nginx in front of the admin listener, with the configurations that people copy. */
 import { existsSync } from 'node:fs';
-import { mkdtemp, rm, writeFile } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import { freePort } from '@godwit/testkit/free-port';
-import { Program } from '@godwit/testkit/program';
+import { startOwned } from '../start-owned.ts';
 
 const program = '/usr/sbin/nginx';
 
@@ -28,29 +25,29 @@ export interface Nginx extends AsyncDisposable {
   readonly url: string;
 }
 
-export async function startNginx(
+export function startNginx(
   adminUrl: string,
   { path, headers }: { readonly path: string; readonly headers: string },
 ): Promise<Nginx> {
-  const folder = await mkdtemp(join(tmpdir(), 'godwit-nginx-'));
-  const port = await freePort();
-  const temporary = ['client_body', 'proxy', 'fastcgi', 'uwsgi', 'scgi'].map(
-    one => `${one}_temp_path ${folder}/${one};`,
-  );
-  const config = `daemon off; master_process off; pid ${folder}/pid; error_log stderr notice; events {}
+  return startOwned(async fixture => {
+    const { folder } = fixture;
+    const port = await freePort();
+    const temporary = ['client_body', 'proxy', 'fastcgi', 'uwsgi', 'scgi'].map(
+      one => `${one}_temp_path ${folder}/${one};`,
+    );
+    const config = `daemon off; master_process off; pid ${folder}/pid; error_log stderr notice; events {}
     http { access_log off; ${temporary.join(' ')}
       server { listen 127.0.0.1:${port};
         location ${path}/ { proxy_pass ${adminUrl}/; proxy_http_version 1.1; ${headers}
           proxy_set_header Upgrade $http_upgrade; proxy_set_header Connection "upgrade"; } } }`;
-  await writeFile(join(folder, 'nginx.conf'), config);
-  const nginx = new Program(program, ['-e', 'stderr', '-c', join(folder, 'nginx.conf')]);
-  // nginx logs this after it has bound its port.
-  await nginx.says(/getrlimit/);
-  return {
-    url: `http://127.0.0.1:${port}${path}`,
-    async [Symbol.asyncDispose]() {
-      await nginx.stop('SIGTERM');
-      await rm(folder, { recursive: true });
-    },
-  };
+    const nginx = fixture.spawn(program, [
+      '-e',
+      'stderr',
+      '-c',
+      fixture.write('nginx.conf', config),
+    ]);
+    // nginx logs this after it has bound its port.
+    await nginx.says(/getrlimit/);
+    return { url: `http://127.0.0.1:${port}${path}` };
+  });
 }

@@ -5,6 +5,7 @@
 import type { Client } from '@godwit/client';
 import { connect } from '@godwit/client/node';
 import { systemClock, type Timer } from '@godwit/runtime';
+import { Fixture } from '@godwit/testkit/fixture';
 
 const halls = ['north', 'south', 'east'];
 const machines = ['press', 'mill', 'lathe', 'oven', 'robot', 'pump'];
@@ -22,7 +23,7 @@ export const staff: Readonly<Record<string, readonly string[]>> = {
 /** The password of every user in `staff`. */
 export const staffPassword = 'spring tide';
 
-export class Plant implements AsyncDisposable {
+export class Plant extends Fixture {
   readonly #clients: Client[] = [];
   /** Machines by location, such as `north/press-3`. */
   readonly #machines = new Map<string, Client>();
@@ -31,23 +32,25 @@ export class Plant implements AsyncDisposable {
   #round = 0;
 
   private constructor(url: string) {
+    super();
     this.#url = url;
   }
 
   /** @param perKind machines of each kind in each hall */
-  static async start(url: string, perKind: number): Promise<Plant> {
-    const plant = new Plant(url);
-    for (const hall of halls) {
-      for (const kind of machines) {
-        for (let number = 1; number <= perKind; number += 1) {
-          const place = `${hall}/${kind}-${number}`;
-          const machine = await plant.#join(`${hall}-${kind}-${number}`, `hall-${hall}`);
-          plant.#machines.set(place, machine);
+  static start(url: string, perKind: number): Promise<Plant> {
+    return new Plant(url).setUp(async plant => {
+      plant.defer(() => plant.#leave());
+      for (const hall of halls) {
+        for (const kind of machines) {
+          for (let number = 1; number <= perKind; number += 1) {
+            const place = `${hall}/${kind}-${number}`;
+            const machine = await plant.#join(`${hall}-${kind}-${number}`, `hall-${hall}`);
+            plant.#machines.set(place, machine);
+          }
         }
       }
-    }
-    await plant.#staff();
-    return plant;
+      await plant.#staff();
+    });
   }
 
   /** Publishes every machine's readings periodically. */
@@ -73,7 +76,7 @@ export class Plant implements AsyncDisposable {
     await Promise.all(sent);
   }
 
-  async [Symbol.asyncDispose](): Promise<void> {
+  async #leave(): Promise<void> {
     this.#timer?.cancel();
     await Promise.all(this.#clients.map(client => client.close()));
   }

@@ -1,5 +1,6 @@
 /** One browser and one server with the clients of a plant, which the tests of a suite share. */
 import { after, before } from 'node:test';
+import { Fixture } from '@godwit/testkit/fixture';
 import type { Browser, Cookie } from 'playwright-core';
 import { type Look, type Shared, Visitor } from './browser.ts';
 import { Godwit, user } from './godwit.ts';
@@ -33,20 +34,15 @@ export function sharedPlant(): SharedPlant {
   /** The cookies by user name, so that each user signs in once. */
   const logins = new Map<string, Cookie[]>();
 
+  const fixture = new Fixture({ after });
   before(async () => {
-    godwit = await Godwit.start();
+    godwit = fixture.own(await Godwit.start());
     await godwit.addUsers(staff, staffPassword);
-    plant = await Plant.start(godwit.mqttUrl, 1);
+    plant = fixture.own(await Plant.start(godwit.mqttUrl, 1));
     await plant.measure();
-    browser = await Visitor.launch();
+    browser = fixture.own(await Visitor.launch());
     const setup = Object.values(nginxSetups)[Number(process.env.DASHBOARD_NGINX)];
-    nginx = setup && (await startNginx(godwit.adminUrl, setup));
-  });
-  after(async () => {
-    await browser.close();
-    await nginx?.[Symbol.asyncDispose]();
-    await plant[Symbol.asyncDispose]();
-    await godwit[Symbol.asyncDispose]();
+    nginx = setup && fixture.own(await startNginx(godwit.adminUrl, setup));
   });
 
   return {

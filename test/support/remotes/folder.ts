@@ -2,7 +2,8 @@
 import { globSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
-import { scratchFolder } from './server-process.ts';
+import type { Fixture } from '@godwit/testkit/fixture';
+import { startOwned } from '../start-owned.ts';
 import { lacks, type RemoteUnderTest } from './test-remote.ts';
 
 export const folderUnderTest: RemoteUnderTest = {
@@ -14,11 +15,11 @@ export const folderUnderTest: RemoteUnderTest = {
   refused: lacks.anyFault,
   doubtful: lacks.anyFault,
   unanswered: lacks.ownAnswer,
-  start: async () => makeFolder(),
+  start: () => startOwned(async fixture => makeFolder(fixture)),
 };
 
-export function makeFolder() {
-  const path = scratchFolder();
+export function makeFolder(fixture: Fixture) {
+  const path = fixture.folder;
   const files = (place: string): string[] => globSync(join(path, place, '*.ndjson')).sort();
   const lines = (place: string): string[] =>
     files(place).flatMap(file => readFileSync(file, 'utf8').split('\n').slice(0, -1));
@@ -31,6 +32,6 @@ export function makeFolder() {
       place,
       stored: async () => lines(place).map(line => JSON.stringify(JSON.parse(line).payload)),
     }),
-    close: async () => {},
+    close: () => fixture.close(),
   };
 }

@@ -3,9 +3,11 @@ import { execFileSync } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
 import { userInfo } from 'node:os';
 import { join } from 'node:path';
+import type { Fixture } from '@godwit/testkit/fixture';
 import mqtt, { type IClientOptions, type IPublishPacket, type MqttClient } from 'mqtt';
+import { startOwned } from '../start-owned.ts';
 import { makeCertificate } from './certificate.ts';
-import { accepts, ServerProcess, scratchFolder, stablePort } from './server-process.ts';
+import { accepts, ServerProcess, stablePort } from './server-process.ts';
 import { password, type RemoteUnderTest } from './test-remote.ts';
 
 export type Mosquitto = Awaited<ReturnType<typeof startMosquitto>>;
@@ -34,18 +36,19 @@ export function mosquittoUnderTest(version: '5' | '3.1.1'): RemoteUnderTest {
   };
 }
 
-export async function startMosquitto(version = '5') {
-  const [folder, port, tlsPort] = [scratchFolder(), await stablePort(), await stablePort()];
-  const certificate = makeCertificate(folder);
-  const username = 'site7';
-  execFileSync('mosquitto_passwd', ['-c', '-b', join(folder, 'passwords'), username, password]);
-  writeFileSync(
-    join(folder, 'rights'),
-    `user ${username}\ntopic deny barred/site/7\ntopic #\ntopic $aws/#\n`,
-  );
-  writeFileSync(
-    join(folder, 'mosquitto.conf'),
-    `user ${userInfo().username}
+export function startMosquitto(version = '5') {
+  return startOwned(async fixture => {
+    const [folder, port, tlsPort] = [fixture.folder, await stablePort(), await stablePort()];
+    const certificate = makeCertificate(folder);
+    const username = 'site7';
+    execFileSync('mosquitto_passwd', ['-c', '-b', join(folder, 'passwords'), username, password]);
+    writeFileSync(
+      join(folder, 'rights'),
+      `user ${username}\ntopic deny barred/site/7\ntopic #\ntopic $aws/#\n`,
+    );
+    writeFileSync(
+      join(folder, 'mosquitto.conf'),
+      `user ${userInfo().username}
 password_file passwords
 acl_file rights
 persistence true
@@ -59,56 +62,63 @@ listener ${tlsPort} 127.0.0.1
 certfile cert.pem
 keyfile key.pem
 `,
-  );
-  const server = await new ServerProcess(
-    ['mosquitto', '-c', 'mosquitto.conf'],
-    () => accepts(tlsPort),
-    { cwd: folder },
-  ).start();
-  const { watch, publish } = mosquittoClient(port, username);
-  return {
-    url: `mqtt://127.0.0.1:${port}?version=${version}`,
-    tlsUrl: `mqtts://127.0.0.1:${tlsPort}`,
-    username,
-    password,
-    certificate,
-    watch,
-    publish,
-    log: () => server.output,
-    server: {
-      start: () => server.start(),
-      // After SIGKILL, Mosquitto itself loses messages that it has acknowledged.
-      kill: () => server.kill('SIGTERM'),
-      signal: (signal: NodeJS.Signals) => server.signal(signal),
-    },
-    async target(place: string) {
-      const packets = await watch(place);
-      return { place, stored: async () => (await packets()).map(({ payload }) => String(payload)) };
-    },
-    async barredPlaces() {
-      const packets = await watch('barred/#');
-      const stored = async () => (await packets()).map(({ payload }) => String(payload));
-      return [{ place: 'barred/{topic}', reason: /not authorized/i, stored }];
-    },
-    source: async (place: string) => ({
-      place,
-      send: (payloads: string[]) => publish(place, payloads),
-    }),
-    close: () => server.kill(),
-  };
-}
-
-function mosquittoClient(port: number, username: string) {
-  const connect = (options: IClientOptions = {}): MqttClient =>
-    mqtt.connect({
-      host: '127.0.0.1',
-      port,
+    );
+    const server = await new ServerProcess(
+      fixture,
+      ['mosquitto', '-c', 'mosquitto.conf'],
+      () => accepts(tlsPort),
+      { cwd: folder },
+    ).start();
+    const { watch, publish } = mosquittoClient(fixture, port, username);
+    return {
+      url: `mqtt://127.0.0.1:${port}?version=${version}`,
+      tlsUrl: `mqtts://127.0.0.1:${tlsPort}`,
       username,
       password,
-      protocolVersion: 5,
-      reconnectPeriod: 0,
-      ...options,
-    });
+      certificate,
+      watch,
+      publish,
+      log: () => server.output,
+      server: {
+        start: () => server.start(),
+        // After SIGKILL, Mosquitto itself loses messages that it has acknowledged.
+        kill: () => server.kill('SIGTERM'),
+        signal: (signal: NodeJS.Signals) => server.signal(signal),
+      },
+      async target(place: string) {
+        const packets = await watch(place);
+        return {
+          place,
+          stored: async () => (await packets()).map(({ payload }) => String(payload)),
+        };
+      },
+      async barredPlaces() {
+        const packets = await watch('barred/#');
+        const stored = async () => (await packets()).map(({ payload }) => String(payload));
+        return [{ place: 'barred/{topic}', reason: /not authorized/i, stored }];
+      },
+      source: async (place: string) => ({
+        place,
+        send: (payloads: string[]) => publish(place, payloads),
+      }),
+    };
+  });
+}
+
+function mosquittoClient(fixture: Fixture, port: number, username: string) {
+  const connect = (options: IClientOptions = {}): MqttClient =>
+    fixture.own(
+      mqtt.connect({
+        host: '127.0.0.1',
+        port,
+        username,
+        password,
+        protocolVersion: 5,
+        reconnectPeriod: 0,
+        ...options,
+      }),
+      client => client.end(true),
+    );
   const withClient = async <T>(
     options: IClientOptions,
     use: (client: MqttClient) => Promise<T>,

@@ -3,8 +3,9 @@ import { execFile, execFileSync } from 'node:child_process';
 import { appendFileSync, chownSync, globSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
+import { startOwned } from '../start-owned.ts';
 import { makeCertificate } from './certificate.ts';
-import { ServerProcess, scratchFolder, stablePort } from './server-process.ts';
+import { ServerProcess, stablePort } from './server-process.ts';
 import { lacks, password, type RemoteUnderTest } from './test-remote.ts';
 
 export type Postgres = Awaited<ReturnType<typeof startPostgres>>;
@@ -24,63 +25,70 @@ export const postgresUnderTest: RemoteUnderTest = {
   start: startPostgres,
 };
 
-export async function startPostgres(ssl: 'on' | 'off' = 'on', host = '127.0.0.1') {
-  const [folder, port] = [scratchFolder(), await stablePort()];
-  const certificate = makeCertificate(folder);
-  const program = (name: string): string => join(initdb!, '..', name);
-  // PostgreSQL does not run as root.
-  const uid = process.getuid!() || Number(execFileSync('id', ['-u', 'postgres']));
-  const options = { uid, cwd: folder };
-  const asUser = process.getuid!() === 0 ? ['setpriv', `--reuid=${uid}`] : [];
-  writeFileSync(join(folder, 'password'), password);
-  for (const name of ['.', 'password', 'cert.pem', 'key.pem'])
-    chownSync(join(folder, name), uid, -1);
-  const initArgs =
-    '-D data -U godwit --pwfile password --auth-host scram-sha-256 -E UTF8 --no-locale -N';
-  await promisify(execFile)(program('initdb'), initArgs.split(' '), options);
-  appendFileSync(join(folder, 'data/pg_hba.conf'), 'host all all samenet scram-sha-256\n');
-  /** Returns one line for each row, with "|" between the columns. */
-  const sql = async (text: string, database = 'plant'): Promise<string[]> => {
-    const args = ['-XAtq', '-h', folder, '-p', `${port}`, '-U', 'godwit', '-c', text, database];
-    const { stdout } = await promisify(execFile)(program('psql'), args, { maxBuffer: 2 ** 28 });
-    return stdout.split('\n').slice(0, -1);
-  };
-  const settings = {
-    port,
-    listen_addresses: host,
-    unix_socket_directories: folder,
-    timezone: 'Asia/Kolkata',
-    fsync: 'off',
-    dynamic_shared_memory_type: 'mmap',
-    ssl,
-    ssl_cert_file: certificate.certFile,
-    ssl_key_file: certificate.keyFile,
-  };
-  const args = Object.entries(settings).map(([name, value]) => `--${name}=${value}`);
-  const server = await new ServerProcess(
-    [...asUser, program('postgres'), '-D', 'data', ...args],
-    () => sql('select', 'postgres'),
-    options,
-  ).start();
-  await sql('create database plant', 'postgres');
-  return {
-    url: `postgres://${host}:${port}/plant`,
-    username: 'godwit',
-    port,
-    password,
-    certificate,
-    server,
-    sql,
-    async target(name: string) {
-      // The check fails with an internal error, as PostGIS does for a bad geometry.
-      await sql(
-        `create table ${name} (id bigserial, n integer check (n >= 0 or pg_describe_object(1, 1, n) is null))`,
-      );
-      return {
-        place: name,
-        stored: () => sql(`select json_build_object('n', n) from ${name} order by id`),
-      };
-    },
-    close: () => server.kill('SIGQUIT'),
-  };
+export function startPostgres(ssl: 'on' | 'off' = 'on', host = '127.0.0.1') {
+  return startOwned(async fixture => {
+    const [folder, port] = [fixture.folder, await stablePort()];
+    const certificate = makeCertificate(folder);
+    const program = (name: string): string => join(initdb!, '..', name);
+    // PostgreSQL does not run as root.
+    const uid = process.getuid!() || Number(execFileSync('id', ['-u', 'postgres']));
+    const options = { uid, cwd: folder };
+    const asUser = process.getuid!() === 0 ? ['setpriv', `--reuid=${uid}`] : [];
+    writeFileSync(join(folder, 'password'), password);
+    for (const name of ['.', 'password', 'cert.pem', 'key.pem'])
+      chownSync(join(folder, name), uid, -1);
+    const initArgs =
+      '-D data -U godwit --pwfile password --auth-host scram-sha-256 -E UTF8 --no-locale -N';
+    await promisify(execFile)(program('initdb'), initArgs.split(' '), options);
+    appendFileSync(join(folder, 'data/pg_hba.conf'), 'host all all samenet scram-sha-256\n');
+    /** Returns one line for each row, with "|" between the columns. */
+    const sql = async (text: string, database = 'plant'): Promise<string[]> => {
+      const args = ['-XAtq', '-h', folder, '-p', `${port}`, '-U', 'godwit', '-c', text, database];
+      const { stdout } = await promisify(execFile)(program('psql'), args, { maxBuffer: 2 ** 28 });
+      return stdout.split('\n').slice(0, -1);
+    };
+    const settings = {
+      port,
+      listen_addresses: host,
+      unix_socket_directories: folder,
+      timezone: 'Asia/Kolkata',
+      fsync: 'off',
+      dynamic_shared_memory_type: 'mmap',
+      ssl,
+      ssl_cert_file: certificate.certFile,
+      ssl_key_file: certificate.keyFile,
+    };
+    const args = Object.entries(settings).map(([name, value]) => `--${name}=${value}`);
+    const server = await new ServerProcess(
+      fixture,
+      [...asUser, program('postgres'), '-D', 'data', ...args],
+      () => sql('select', 'postgres'),
+      options,
+    ).start();
+    // SIGQUIT lets PostgreSQL free its shared memory, but a frozen server must continue first.
+    fixture.defer(() => {
+      server.signal('SIGCONT');
+      return server.kill('SIGQUIT');
+    });
+    await sql('create database plant', 'postgres');
+    return {
+      url: `postgres://${host}:${port}/plant`,
+      username: 'godwit',
+      port,
+      password,
+      certificate,
+      server,
+      sql,
+      async target(name: string) {
+        // The check fails with an internal error, as PostGIS does for a bad geometry.
+        await sql(
+          `create table ${name} (id bigserial, n integer check (n >= 0 or pg_describe_object(1, 1, n) is null))`,
+        );
+        return {
+          place: name,
+          stored: () => sql(`select json_build_object('n', n) from ${name} order by id`),
+        };
+      },
+    };
+  });
 }

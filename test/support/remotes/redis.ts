@@ -5,8 +5,9 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { createClient } from '@redis/client';
+import { startOwned } from '../start-owned.ts';
 import { makeCertificate } from './certificate.ts';
-import { ServerProcess, scratchFolder, stablePort } from './server-process.ts';
+import { ServerProcess, stablePort } from './server-process.ts';
 import {
   type BarredPlace,
   keyCount,
@@ -33,54 +34,55 @@ export const redisUnderTest: RemoteUnderTest = {
   start: startRedis,
 };
 
-export async function startRedis() {
-  const [folder, port, tlsPort] = [scratchFolder(), await stablePort(), await stablePort()];
-  const certificate = makeCertificate(folder);
-  const cli = async (...args: string[]) => {
-    const options = ['-p', `${port}`, '-a', password, '--json'];
-    const { stdout } = await promisify(execFile)('redis-cli', [...options, ...args], {
-      maxBuffer: 2 ** 28,
-    });
-    return JSON.parse(stdout);
-  };
-  const settings = {
-    bind: '127.0.0.1',
-    port,
-    dir: folder,
-    requirepass: password,
-    appendonly: 'yes',
-    appendfsync: 'no',
-    'tls-port': tlsPort,
-    'tls-cert-file': certificate.certFile,
-    'tls-key-file': certificate.keyFile,
-    'tls-auth-clients': 'no',
-  };
-  const args = Object.entries(settings).flatMap(([name, value]) => [`--${name}`, `${value}`]);
-  const server = await new ServerProcess(['redis-server', ...args], async () =>
-    assert.equal(await cli('PING'), 'PONG'),
-  ).start();
-  const addAll = "for _, p in ipairs(ARGV) do redis.call('XADD', KEYS[1], '*', 'payload', p) end";
-  return {
-    url: `redis://127.0.0.1:${port}`,
-    tlsUrl: `rediss://127.0.0.1:${tlsPort}`,
-    port,
-    password,
-    certificate,
-    server,
-    cli,
-    async target(name: string) {
-      await cli('SET', `${name}:text`, 'text');
-      const stored = async (): Promise<string[]> =>
-        (await cli('XRANGE', name, '-', '+')).map(([, fields]: string[][]) => fields[3]);
-      return { place: `stream/${name}`, stored };
-    },
-    barredPlaces: () => barredPlaces(cli, port),
-    source: async (name: string) => ({
-      place: `stream/${name}`,
-      send: (payloads: string[]) => cli('EVAL', addAll, '1', name, ...payloads),
-    }),
-    close: () => server.kill(),
-  };
+export function startRedis() {
+  return startOwned(async fixture => {
+    const [folder, port, tlsPort] = [fixture.folder, await stablePort(), await stablePort()];
+    const certificate = makeCertificate(folder);
+    const cli = async (...args: string[]) => {
+      const options = ['-p', `${port}`, '-a', password, '--json'];
+      const { stdout } = await promisify(execFile)('redis-cli', [...options, ...args], {
+        maxBuffer: 2 ** 28,
+      });
+      return JSON.parse(stdout);
+    };
+    const settings = {
+      bind: '127.0.0.1',
+      port,
+      dir: folder,
+      requirepass: password,
+      appendonly: 'yes',
+      appendfsync: 'no',
+      'tls-port': tlsPort,
+      'tls-cert-file': certificate.certFile,
+      'tls-key-file': certificate.keyFile,
+      'tls-auth-clients': 'no',
+    };
+    const args = Object.entries(settings).flatMap(([name, value]) => [`--${name}`, `${value}`]);
+    const server = await new ServerProcess(fixture, ['redis-server', ...args], async () =>
+      assert.equal(await cli('PING'), 'PONG'),
+    ).start();
+    const addAll = "for _, p in ipairs(ARGV) do redis.call('XADD', KEYS[1], '*', 'payload', p) end";
+    return {
+      url: `redis://127.0.0.1:${port}`,
+      tlsUrl: `rediss://127.0.0.1:${tlsPort}`,
+      port,
+      password,
+      certificate,
+      server,
+      cli,
+      async target(name: string) {
+        await cli('SET', `${name}:text`, 'text');
+        const stored = async (): Promise<string[]> =>
+          (await cli('XRANGE', name, '-', '+')).map(([, fields]: string[][]) => fields[3]);
+        return { place: `stream/${name}`, stored };
+      },
+      barredPlaces: () => barredPlaces(cli, port),
+      source: async (name: string) => ({
+        place: `stream/${name}`,
+        send: (payloads: string[]) => cli('EVAL', addAll, '1', name, ...payloads),
+      }),
+    };
+  });
 }
 
 async function barredPlaces(
@@ -130,17 +132,19 @@ async function barredPlaces(
 }
 
 /** A sentinel without a password, which knows the server at `primaryPort` as `my.main`. */
-export async function startSentinel(primaryPort: number) {
-  const [folder, port] = [scratchFolder(), await stablePort()];
-  const file = join(folder, 'sentinel.conf');
-  writeFileSync(
-    file,
-    `bind 127.0.0.1\nport ${port}\nsentinel monitor my.main 127.0.0.1 ${primaryPort} 1\nsentinel auth-pass my.main ${password}\n`,
-  );
-  const cli = async (...args: string[]): Promise<string> =>
-    (await promisify(execFile)('redis-cli', ['-p', `${port}`, ...args])).stdout.trim();
-  const server = await new ServerProcess(['redis-server', file, '--sentinel'], () => cli('PING'), {
-    cwd: folder,
-  }).start();
-  return { port, cli, close: () => server.kill() };
+export function startSentinel(primaryPort: number) {
+  return startOwned(async fixture => {
+    const [folder, port] = [fixture.folder, await stablePort()];
+    const file = join(folder, 'sentinel.conf');
+    writeFileSync(
+      file,
+      `bind 127.0.0.1\nport ${port}\nsentinel monitor my.main 127.0.0.1 ${primaryPort} 1\nsentinel auth-pass my.main ${password}\n`,
+    );
+    const cli = async (...args: string[]): Promise<string> =>
+      (await promisify(execFile)('redis-cli', ['-p', `${port}`, ...args])).stdout.trim();
+    await new ServerProcess(fixture, ['redis-server', file, '--sentinel'], () => cli('PING'), {
+      cwd: folder,
+    }).start();
+    return { port, cli };
+  });
 }

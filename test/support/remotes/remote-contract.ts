@@ -7,6 +7,7 @@ import assert from 'node:assert/strict';
 import dns from 'node:dns';
 import { type TestContext, test } from 'node:test';
 import { eventually } from '@godwit/testkit';
+import { Fixture } from '@godwit/testkit/fixture';
 import { startFlow } from './running-flow.ts';
 import { SkippingClock } from './skipping-clock.ts';
 import {
@@ -155,7 +156,7 @@ export function remoteContract(kind: RemoteUnderTest, remote: () => TestRemote):
     const target = await openTarget(remote(), place, { clock });
     await target.append(...records(1, 1));
     remote().server!.signal('SIGSTOP');
-    t.after(() => remote().server!.signal('SIGCONT'));
+    new Fixture(t).defer(() => remote().server!.signal('SIGCONT'));
     const writing = target.write(records(2, 2), positionOf(1), positionOf(2));
     await assert.rejects(clock.hurry(writing), {
       kind: 'down',
@@ -187,7 +188,7 @@ export function remoteContract(kind: RemoteUnderTest, remote: () => TestRemote):
     const clock = new SkippingClock();
     const source = await openSource(remote(), place, { clock });
     remote().server!.signal('SIGSTOP');
-    t.after(() => remote().server!.signal('SIGCONT'));
+    new Fixture(t).defer(() => remote().server!.signal('SIGCONT'));
     await assert.rejects(clock.hurry(source.read()), {
       kind: 'down',
       message: /no answer for 30 s|keep.alive|PINGREQ/i,

@@ -13,7 +13,7 @@ import {
 import { type Clock, systemClock } from '@godwit/runtime';
 import { openEngine } from '@godwit/storage-local';
 import { eventually } from '@godwit/testkit';
-import { scratchFolder } from './server-process.ts';
+import { startOwned } from '../start-owned.ts';
 import { type Address, keyCount } from './test-remote.ts';
 
 /** The pause between the tries of a suspect takes no time. */
@@ -22,49 +22,50 @@ const hastyClock: Clock = {
   after: (delayMs, call) => systemClock.after(delayMs === 200 ? 0 : delayMs, call),
 };
 
-export async function startFlow(
+export function startFlow(
   { url, username, password, headers }: Address & Pick<RemoteSettings, 'headers'>,
   place: string,
   more: Partial<FlowSettings> = {},
 ) {
-  const settings = {
-    remotes: { r: { url, username, password, headers } },
-    flows: [{ name: 'f', from: 'site/#', to: `r:${place}`, ...more }],
-  };
-  const engine = await openEngine(scratchFolder());
-  const broker = new Broker({ engine, readers: readersOf(settings) });
-  await broker.start();
-  const flows = await Flows.open({
-    broker,
-    engine,
-    dataId: 'a',
-    log: () => {},
-    runner: localRunner(hastyClock),
+  return startOwned(async fixture => {
+    const settings = {
+      remotes: { r: { url, username, password, headers } },
+      flows: [{ name: 'f', from: 'site/#', to: `r:${place}`, ...more }],
+    };
+    const engine = await openEngine(fixture.folder);
+    const broker = fixture.own(new Broker({ engine, readers: readersOf(settings) }));
+    await broker.start();
+    const flows = fixture.own(
+      await Flows.open({
+        broker,
+        engine,
+        dataId: 'a',
+        log: () => {},
+        runner: localRunner(hastyClock),
+      }),
+    );
+    await flows.apply(settings);
+    const status = (): FlowStatus => flows.list()[0];
+    const until = (condition: (flow: FlowStatus) => boolean): Promise<void> =>
+      eventually(() => assert.ok(condition(status()), JSON.stringify(status())), 60_000);
+    return {
+      flows,
+      status,
+      until,
+      drained: () => until(flow => flow.waitingMessages === 0),
+      /** The payloads go to the topics `site/0` to `site/19` in turn. */
+      publish: (payloads: readonly (string | Uint8Array)[]) =>
+        broker.publishDurably(
+          payloads.map((payload, n) => ({
+            topic: `site/${n % keyCount}`,
+            payload: Buffer.from(payload),
+            qos: 1,
+            retain: false,
+          })),
+        ),
+      /** The reasons of the dead letters, oldest first. */
+      reasons: async () =>
+        (await flows.deadLetters('f', 1000)).map(({ reason }) => reason).reverse(),
+    };
   });
-  await flows.apply(settings);
-  const status = (): FlowStatus => flows.list()[0];
-  const until = (condition: (flow: FlowStatus) => boolean): Promise<void> =>
-    eventually(() => assert.ok(condition(status()), JSON.stringify(status())), 60_000);
-  return {
-    flows,
-    status,
-    until,
-    drained: () => until(flow => flow.waitingMessages === 0),
-    /** The payloads go to the topics `site/0` to `site/19` in turn. */
-    publish: (payloads: readonly (string | Uint8Array)[]) =>
-      broker.publishDurably(
-        payloads.map((payload, n) => ({
-          topic: `site/${n % keyCount}`,
-          payload: Buffer.from(payload),
-          qos: 1,
-          retain: false,
-        })),
-      ),
-    /** The reasons of the dead letters, oldest first. */
-    reasons: async () => (await flows.deadLetters('f', 1000)).map(({ reason }) => reason).reverse(),
-    async [Symbol.asyncDispose](): Promise<void> {
-      await flows.close();
-      await broker.close();
-    },
-  };
 }

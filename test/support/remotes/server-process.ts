@@ -2,29 +2,20 @@
 
 import { spawnSync } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
+import { readdirSync, readFileSync } from 'node:fs';
 import { connect, createServer } from 'node:net';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import { systemClock } from '@godwit/runtime';
 import { eventually } from '@godwit/testkit';
+import type { Fixture } from '@godwit/testkit/fixture';
 import { freePort } from '@godwit/testkit/free-port';
 import { Program, type ProgramOptions } from '@godwit/testkit/program';
 
-const folders: string[] = [];
 const started = new Set<ServerProcess>();
 const givenPorts = new Set<number>();
 
 process.once('exit', () => {
   for (const server of started) server.signal('SIGKILL');
-  for (const folder of folders) rmSync(folder, { recursive: true, force: true, maxRetries: 5 });
 });
-
-/** Returns a new folder that is deleted when the test process ends. */
-export function scratchFolder(): string {
-  folders.push(mkdtempSync(join(tmpdir(), 'godwit-remote-')));
-  return folders.at(-1)!;
-}
 
 /**
  * Returns a free port below the range that the system hands out, so that no other socket takes
@@ -58,8 +49,12 @@ export class ServerProcess {
   readonly #options: ProgramOptions;
   #program: Program | undefined;
 
-  /** @param probe rejects until the server is ready */
+  /**
+   * @param fixture kills the server, and waits for its end
+   * @param probe rejects until the server is ready
+   */
   constructor(
+    fixture: Fixture,
     command: readonly string[],
     probe: () => Promise<unknown>,
     options: ProgramOptions = {},
@@ -67,6 +62,7 @@ export class ServerProcess {
     this.#command = command;
     this.#probe = probe;
     this.#options = options;
+    fixture.defer(() => this.#program && this.kill());
   }
 
   /** The end of what the server has printed since its last start. */
