@@ -1,19 +1,18 @@
 /** Access on a running server: secrets that change, proxies, listeners, services and saved files. */
 import { deepEqual, equal, match, rejects } from 'node:assert/strict';
 import { generateKeyPairSync, sign as signBytes } from 'node:crypto';
-import { EventEmitter, once } from 'node:events';
-import { mkdirSync, mkdtempSync, renameSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
-import { type Server as HttpServer, createServer as httpServer } from 'node:http';
+import { renameSync, symlinkSync } from 'node:fs';
+import { createServer as httpServer } from 'node:http';
 import { createServer } from 'node:https';
-import type { AddressInfo } from 'node:net';
-import { tmpdir } from 'node:os';
-import { dirname, join } from 'node:path';
-import { after, before, suite, type TestContext, test } from 'node:test';
+import { after, suite, test } from 'node:test';
 import { scramHash } from '@godwit/auth';
-import { readConfig, Server } from '@godwit/server';
+import type { Server } from '@godwit/server';
 import { exportTraces } from '@godwit/telemetry';
+import { until } from '@godwit/testkit';
 import { certificatesMissing, sharedCertificates } from '@godwit/transport/test-certificates';
 import { connectAsync, type IClientOptions } from 'mqtt';
+import { listenLocally } from '../support/listen-locally.ts';
+import { Site } from '../support/site.ts';
 
 async function admits(url: string, options: IClientOptions = {}): Promise<boolean> {
   const client = await connectAsync(url, { reconnectPeriod: 0, ...options }, false).catch(() => {});
@@ -22,51 +21,27 @@ async function admits(url: string, options: IClientOptions = {}): Promise<boolea
   return true;
 }
 
-async function portOf(t: TestContext, service: HttpServer): Promise<number> {
-  await once(service.listen(0, '127.0.0.1'), 'listening');
-  t.after(() => service.close().closeAllConnections());
-  return (service.address() as AddressInfo).port;
-}
-
 const hashOf = (password: string): Promise<string> =>
   scramHash(password, { hash: 'SHA-256', iterations: 4096 });
 
 suite('access', { skip: await certificatesMissing(), timeout: 900_000 }, () => {
-  let folder = '';
-  let log = '';
-  const logEvents = new EventEmitter();
   const plain = '[[listeners]]\nport = 0\n';
-  before(() => {
-    folder = mkdtempSync(join(tmpdir(), 'godwit-access-'));
-  });
-  after(() => rmSync(folder, { recursive: true }));
+  const site = new Site({ after });
 
   type Save = (text: string) => string | Buffer;
 
   function write(name: string, text: string, save: Save = String): string {
-    const file = join(folder, name);
-    mkdirSync(dirname(file), { recursive: true });
-    writeFileSync(file, save(text.replaceAll('@/', `${folder}/`)));
-    return file;
+    return site.write(name, save(text.replaceAll('@/', `${site.folder}/`)));
   }
 
-  async function start(t: TestContext, toml: string, save?: Save): Promise<Server> {
-    log = '';
-    const loaded = await readConfig({ file: write('godwit.toml', toml, save) });
-    const server = await Server.start(loaded, {
-      write(text: string) {
-        log += text;
-        logEvents.emit('line');
-      },
-    });
-    t.after(() => server.close());
-    await server.log.open();
-    return server;
+  async function start(toml: string, save?: Save): Promise<Server> {
+    await site.stop();
+    site.log = '';
+    await site.startWith(write('godwit.toml', toml, save), []);
+    return site.server;
   }
 
-  async function logged(pattern: RegExp): Promise<void> {
-    while (!pattern.test(log)) await once(logEvents, 'line');
-  }
+  const logged = (pattern: RegExp): Promise<unknown> => until(() => pattern.test(site.log));
 
   async function status(server: Server, headers: Record<string, string>): Promise<number> {
     const response = await fetch(`${server.adminUrl}/metrics`, { headers });
@@ -77,17 +52,17 @@ suite('access', { skip: await certificatesMissing(), timeout: 900_000 }, () => {
   const adminToken = (file: string): string =>
     `[admin]\nport = 0\n[[admin.tokens]]\nname = "ci"\nscopes = ["metrics"]\nfile = "@/${file}"\n`;
 
-  test('an admin token follows a swapped link, and ends with its file', async t => {
+  test('an admin token follows a swapped link, and ends with its file', async () => {
     const tokens = ['a', 'b'].map(letter => letter.repeat(20));
     for (const [at, token] of tokens.entries()) write(`mount/v${at}/token`, token);
-    symlinkSync('v0', join(folder, 'mount/..data'));
-    symlinkSync('mount/..data/token', join(folder, 'linked'));
-    const server = await start(t, plain + adminToken('linked'));
+    symlinkSync('v0', site.path('mount/..data'));
+    symlinkSync('mount/..data/token', site.path('linked'));
+    const server = await start(plain + adminToken('linked'));
     const statuses = (): Promise<number[]> =>
       Promise.all(tokens.map(token => status(server, bearer(token))));
     deepEqual(await statuses(), [200, 401]);
-    symlinkSync('v1', join(folder, 'mount/next'));
-    renameSync(join(folder, 'mount/next'), join(folder, 'mount/..data'));
+    symlinkSync('v1', site.path('mount/next'));
+    renameSync(site.path('mount/next'), site.path('mount/..data'));
     await logged(/admin secrets were reloaded/);
     deepEqual(await statuses(), [401, 200]);
     write('mount/v1/token', '');
@@ -95,10 +70,10 @@ suite('access', { skip: await certificatesMissing(), timeout: 900_000 }, () => {
     deepEqual([...(await statuses()), await status(server, {})], [401, 401, 401]);
   });
 
-  test('a new admin password ends the logins of the old one', async t => {
+  test('a new admin password ends the logins of the old one', async () => {
     write('root', await hashOf('old'));
     const user = '[[admin.users]]\nname = "root"\nscopes = ["metrics"]\nfile = "@/root"';
-    const server = await start(t, `${plain}[admin]\nport = 0\n${user}`);
+    const server = await start(`${plain}[admin]\nport = 0\n${user}`);
     const signIn = (password: string): Promise<Response> =>
       fetch(`${server.adminUrl}/api/v1/login`, {
         method: 'POST',
@@ -114,10 +89,10 @@ suite('access', { skip: await certificatesMissing(), timeout: 900_000 }, () => {
     deepEqual([(await signIn('old')).ok, (await signIn('new')).ok], [false, true]);
   });
 
-  test('a local proxy does not make its clients local', async t => {
+  test('a local proxy does not make its clients local', async () => {
     const open = `${plain}type = "ws"\nname = "open"\nallowAnonymous = "always"\n`;
     const ban = '[[bans]]\nkind = "address"\nvalue = "192.0.2.9"\n';
-    const server = await start(t, `${plain}type = "ws"\n${open}${ban}[admin]\nport = 0`);
+    const server = await start(`${plain}type = "ws"\n${open}${ban}[admin]\nport = 0`);
     const from = (address: string): Promise<boolean[]> =>
       Promise.all(
         server.urls.map(url =>
@@ -131,14 +106,14 @@ suite('access', { skip: await certificatesMissing(), timeout: 900_000 }, () => {
     equal(await status(server, { 'x-real-ip': '192.0.2.1' }), 403);
   });
 
-  test('login service and keys: a private CA, closed idle connections, a new token', async t => {
+  test('login service and keys: a private CA, closed idle connections, a new token', async () => {
     const { ca, server: pair } = await sharedCertificates();
     const { publicKey, privateKey } = generateKeyPairSync('ed25519');
     const answer = JSON.stringify({ result: 'allow', keys: [publicKey.export({ format: 'jwk' })] });
     const used = new WeakSet<object>();
     const seen: unknown[] = [];
-    const port = await portOf(
-      t,
+    const port = await listenLocally(
+      site,
       createServer(pair, ({ socket, headers, url }, response) => {
         if (used.has(socket)) return void socket.destroy();
         used.add(socket);
@@ -149,11 +124,8 @@ suite('access', { skip: await certificatesMissing(), timeout: 900_000 }, () => {
     write('ca', ca);
     write('bearer', 'one\r\n');
     const table = '[[authenticators]]\nca = "@/ca"\ntype =';
-    const server = await start(
-      t,
-      `${plain}${table} "jwt"\njwksUrl = "https://127.0.0.1:${port}/keys"
-      ${table} "http"\nurl = "https://127.0.0.1:${port}"\nbearerFile = "@/bearer"`,
-    );
+    const server = await start(`${plain}${table} "jwt"\njwksUrl = "https://127.0.0.1:${port}/keys"
+      ${table} "http"\nurl = "https://127.0.0.1:${port}"\nbearerFile = "@/bearer"`);
     const logIn = (password: string | Buffer): Promise<boolean> =>
       admits(server.urls[0], { username: 'a', password });
     const signed = [{ alg: 'EdDSA' }, { sub: 'a', exp: 2 ** 33 }]
@@ -168,18 +140,17 @@ suite('access', { skip: await certificatesMissing(), timeout: 900_000 }, () => {
     deepEqual(seen, ['Bearer one', '/keys', 'Bearer one', 'Bearer two']);
   });
 
-  test('refusals are logged with their rule, and a forbidden will is never published', async t => {
+  test('refusals are logged with their rule, and a forbidden will is never published', async () => {
     write('acl', 'topic deny locked\ntopic open');
-    const server = await start(t, `${plain + plain}name = "guests"\nmosquittoAclFile = "@/acl"`);
-    const reader = await connectAsync(server.urls[0], { reconnectPeriod: 0 });
-    t.after(() => reader.end(true));
+    const server = await start(`${plain + plain}name = "guests"\nmosquittoAclFile = "@/acl"`);
+    const reader = await site.connectTo(server.urls[0], { protocolVersion: 4 });
     await reader.subscribeAsync('#');
     const first = new Promise(resolve => reader.once('message', resolve));
     const will = { topic: 'will', payload: 'x' };
-    const guest = await connectAsync(server.urls[1], { clientId: 'g', will, reconnectPeriod: 0 });
+    const guest = await site.connectTo(server.urls[1], { clientId: 'g', will, protocolVersion: 4 });
     await guest.publishAsync('locked', '', { qos: 1 });
     await logged(/not allowed to publish.*clientId=g .*topic=locked rule=\S*acl:1/);
-    match(log, /topic=will rule="no rule allows it"/);
+    match(site.log, /topic=will rule="no rule allows it"/);
     // The listener goes, and its clients must not fall back to having no rules.
     const closed = new Promise<void>(resolve => guest.once('close', resolve));
     write('godwit.toml', plain);
@@ -189,26 +160,26 @@ suite('access', { skip: await certificatesMissing(), timeout: 900_000 }, () => {
     equal(await first, 'end');
   });
 
-  test('settings that would be ignored are errors', async t => {
-    await rejects(start(t, `${plain}allowAnonymous = "never"`), /needs a name/);
+  test('settings that would be ignored are errors', async () => {
+    await rejects(start(`${plain}allowAnonymous = "never"`), /needs a name/);
     await rejects(
-      start(t, `${plain}[[authenticators]]\ntype = "certificate"\nlisteners = ["x"]`),
+      start(`${plain}[[authenticators]]\ntype = "certificate"\nlisteners = ["x"]`),
       /names no listener/,
     );
     write('bad', `a:${await hashOf('p')}\nb:plain\n`);
     await rejects(
-      start(t, `${plain}[[authenticators]]\ntype = "password"\nfile = "@/bad"`),
+      start(`${plain}[[authenticators]]\ntype = "password"\nfile = "@/bad"`),
       /bad:2: /,
     );
-    const server = await start(t, plain);
+    const server = await start(plain);
     write('godwit.toml', `${plain}name = "a"\nallowAnonymous = "never"`);
     await rejects(server.reread(), /a name needs a restart/);
-    const guarded = await start(t, `${plain}[acl]\nmosquittoFile = "${write('empty', '')}"`);
+    const guarded = await start(`${plain}[acl]\nmosquittoFile = "${write('empty', '')}"`);
     write('godwit.toml', `${plain}name = "a"\nmosquittoAclFile = "@/empty"`);
     await rejects(guarded.reread(), /a name needs a restart/);
   });
 
-  test('subjects are spelled as subjectFormat says', async t => {
+  test('subjects are spelled as subjectFormat says', async () => {
     const { ca, server: pair, sign } = await sharedCertificates();
     const subjects = ['u/O=a=b, c', 'x/OU=a/O=o/OU=b', 'x+OU=a', 'x/DC=a/DC=b'];
     const certificates = await Promise.all(subjects.map(one => sign(one)));
@@ -220,11 +191,8 @@ suite('access', { skip: await certificatesMissing(), timeout: 900_000 }, () => {
     };
     for (const [format, names] of Object.entries(expected)) {
       const setting = format === 'default' ? '' : `subjectFormat = "${format}"`;
-      const server = await start(
-        t,
-        `${plain}type = "mqtts"\n${files}\n[[authenticators]]
-        type = "certificate"\nidentity = "subject"\n${setting}`,
-      );
+      const server = await start(`${plain}type = "mqtts"\n${files}\n[[authenticators]]
+        type = "certificate"\nidentity = "subject"\n${setting}`);
       const seen: unknown[] = [];
       server.observers.add({ onConnect: ({ username }) => void seen.push(username) });
       for (const certificate of certificates) await admits(server.urls[0], { ca, ...certificate });
@@ -239,7 +207,7 @@ suite('access', { skip: await certificatesMissing(), timeout: 900_000 }, () => {
     'stray blanks': text => text.replace(/^.*$/gm, ' \t$& \t'),
   };
   for (const [name, save] of Object.entries(editors)) {
-    test(`all files work when saved with ${name}`, async t => {
+    test(`all files work when saved with ${name}`, async () => {
       const { ca, server: pair, revoke } = await sharedCertificates();
       const token = 't'.repeat(20);
       const users = `# für alle\njörg:${await hashOf('p')}\n`;
@@ -253,7 +221,6 @@ suite('access', { skip: await certificatesMissing(), timeout: 900_000 }, () => {
       };
       for (const [file, text] of Object.entries(files)) write(file, `${text}`, save);
       const server = await start(
-        t,
         `${plain}type = "mqtts"\ncert = "@/cert"\nkey = "@/key"\nca = "@/ca"\ncrl = ["@/crl"]
         [[authenticators]]\ntype = "password"\nfile = "@/users"
         [acl]\nmosquittoFile = "@/tür"\n${adminToken('token')}`,
@@ -265,10 +232,10 @@ suite('access', { skip: await certificatesMissing(), timeout: 900_000 }, () => {
     });
   }
 
-  test('traces go below the path of the endpoint, and a refusal is reported', async t => {
+  test('traces go below the path of the endpoint, and a refusal is reported', async () => {
     const seen: unknown[] = [];
-    const port = await portOf(
-      t,
+    const port = await listenLocally(
+      site,
       httpServer(({ url }, response) => {
         seen.push(url);
         response.writeHead(401).end();

@@ -1,17 +1,16 @@
 /** The same acl_file, the same questions, to Debian's mosquitto and to our server. */
 import { deepEqual, ok } from 'node:assert/strict';
 import { execFile } from 'node:child_process';
-import { mkdtemp, rm, writeFile } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { writeFile } from 'node:fs/promises';
 import { after, before, suite, test } from 'node:test';
 import { promisify } from 'node:util';
-import { type Config, defaultConfig, Server } from '@godwit/server';
+import { defaultConfig, type Server } from '@godwit/server';
 import { mosquittoMissing, startMosquitto } from '@godwit/testkit/mosquitto';
-import { connectAsync, type MqttClient } from 'mqtt';
+import type { MqttClient } from 'mqtt';
 import { suiteMs } from '../support/inbox.ts';
 import { skipWhereMissing } from '../support/installed.ts';
 import type { Server as Listening } from '../support/server.ts';
+import { Site } from '../support/site.ts';
 
 const rules = `
 topic read public/#
@@ -72,42 +71,32 @@ interface Answers {
 }
 
 suite('acl_file', { skip: skipWhereMissing(mosquittoMissing), timeout: suiteMs }, () => {
-  let folder = '';
+  const site = new Site({ after });
   let mosquitto: Listening;
   let server: Server;
   before(async () => {
-    folder = await mkdtemp(join(tmpdir(), 'godwit-acl-'));
-    const [users, acl] = [join(folder, 'users'), join(folder, 'acl')];
+    const [users, acl] = [site.path('users'), site.path('acl')];
     // Add an unrestricted user that publishes and observes for the test.
     await writeFile(acl, `${rules}\nuser root\ntopic readwrite #\n`);
     await writeFile(users, '');
     for (const name of ['ada', 'bob', 'root']) {
       await promisify(execFile)('mosquitto_passwd', ['-b', users, name, name]);
     }
-    mosquitto = await startMosquitto({
-      settings: [`password_file ${users}`, `acl_file ${acl}`, 'user root'],
-    });
-    const [listener] = defaultConfig.listeners;
-    const config: Config = {
-      ...defaultConfig,
-      listeners: [{ ...listener, port: 0 }],
+    mosquitto = site.own(
+      await startMosquitto({
+        settings: [`password_file ${users}`, `acl_file ${acl}`, 'user root'],
+      }),
+    );
+    server = await site.serveConfig({
       auth: { ...defaultConfig.auth, allowAnonymous: 'always' },
       authenticators: [{ type: 'password', onError: 'refuse', file: users }],
       acl: { mosquittoFile: acl },
       log: { level: 'silent', format: 'json' },
-    };
-    server = await Server.start(config, { write: () => {} });
-  });
-  after(async () => {
-    await mosquitto?.[Symbol.asyncDispose]();
-    await server?.close();
-    await rm(folder, { recursive: true });
+    });
   });
 
   function client(port: number, name: string | undefined, id: string): Promise<MqttClient> {
-    return connectAsync(`mqtt://127.0.0.1:${port}`, {
-      protocolVersion: 5,
-      reconnectPeriod: 0,
+    return site.connectTo(`mqtt://127.0.0.1:${port}`, {
       clientId: id,
       ...(name !== undefined && { username: name, password: name }),
     });

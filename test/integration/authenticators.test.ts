@@ -3,18 +3,14 @@
 import { equal, match, ok, rejects } from 'node:assert/strict';
 import { generateKeyPairSync, sign } from 'node:crypto';
 import { once } from 'node:events';
-import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { createServer } from 'node:http';
-import type { AddressInfo } from 'node:net';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
-import { after, before, suite, test } from 'node:test';
+import { after, before, suite, type TestContext, test } from 'node:test';
 import { connect } from 'node:tls';
 import { PacketType } from '@godwit/protocol';
 import { systemClock } from '@godwit/runtime';
-import { type Config, defaultConfig, Server } from '@godwit/server';
-import { RawClient } from '@godwit/testkit';
+import { type Config, defaultConfig, type Server } from '@godwit/server';
+import { RawClient, VirtualClock } from '@godwit/testkit';
 import { run } from '@godwit/testkit/program';
 import { connectTcp } from '@godwit/transport/node';
 import {
@@ -23,9 +19,11 @@ import {
   testCertificates,
 } from '@godwit/transport/test-certificates';
 import { connectAsync, type MqttClient } from 'mqtt';
-import { suiteMs } from '../support/inbox.ts';
+import { deadlineMs, suiteMs } from '../support/inbox.ts';
 import { skipWhereMissing } from '../support/installed.ts';
+import { listenLocally } from '../support/listen-locally.ts';
 import { mosquittoClients } from '../support/mosquitto-clients.ts';
+import { Site } from '../support/site.ts';
 
 const [listener] = defaultConfig.listeners;
 const { publicKey, privateKey } = generateKeyPairSync('ed25519');
@@ -43,38 +41,39 @@ function token(seconds: number, claims: object = {}): string {
 const noCertificates = await certificatesMissing();
 
 suite('authenticators', { timeout: suiteMs }, () => {
-  let folder = '';
-  const lines: string[] = [];
-  const file = (name: string): string => join(folder, name);
-  before(async () => {
-    folder = await mkdtemp(join(tmpdir(), 'godwit-authenticators-'));
-    await writeFile(file('key'), publicKey.export({ type: 'spki', format: 'pem' }));
+  const site = new Site({ after });
+  before(() => {
+    site.write('key', publicKey.export({ type: 'spki', format: 'pem' }));
   });
-  after(() => rm(folder, { recursive: true }));
 
-  async function served(changes: Partial<Config>): Promise<Server> {
-    const config: Config = {
-      ...defaultConfig,
-      listeners: [{ ...listener, port: 0 }],
-      log: { level: 'debug', format: 'json' },
-      ...changes,
-    };
-    const server = await Server.start(config, { write: line => lines.push(line) });
-    await server.log.open();
-    return server;
-  }
+  const served = (changes: Partial<Config>): Promise<Server> =>
+    site.serveConfig({ log: { level: 'debug', format: 'json' }, ...changes });
 
   function client(server: Server, username: string, password: string): Promise<MqttClient> {
-    const options = { protocolVersion: 5, reconnectPeriod: 0, username, password } as const;
-    return connectAsync(server.urls[0], options);
+    return site.connectTo(server.urls[0], { username, password });
   }
 
   const jwt = (): Config['authenticators'] => [
-    { type: 'jwt', onError: 'refuse', keyFile: file('key'), leewaySeconds: 0 },
+    { type: 'jwt', onError: 'refuse', keyFile: site.path('key'), leewaySeconds: 0 },
   ];
 
-  test('a token lets in until it is over, and says what its client may do', async () => {
-    const server = await served({ authenticators: jwt() });
+  /** Starts a server whose tokens expire only when the test advances `time`. */
+  async function servedWithJwt(t: TestContext): Promise<{ server: Server; time: VirtualClock }> {
+    const time = new VirtualClock();
+    // The JWT authenticator reads the date from the system, whatever clock the server has.
+    t.mock.method(Date, 'now', () => time.wallMs());
+    const server = await site.serveConfig(
+      {
+        log: { level: 'debug', format: 'json' },
+        authenticators: jwt(),
+      },
+      { ...time, defer: systemClock.defer },
+    );
+    return { server, time };
+  }
+
+  test('a token lets in until it is over, and says what its client may do', async t => {
+    const { server, time } = await servedWithJwt(t);
     // biome-ignore lint/suspicious/noTemplateCurlyInString: a variable of a rule
     const acl = [{ allow: ['publish', 'subscribe'], topics: ['at/${site}/#'] }];
     const one = await client(server, 'x', token(60, { acl, site: 'berlin' }));
@@ -83,29 +82,32 @@ suite('authenticators', { timeout: suiteMs }, () => {
     await one.endAsync();
     await rejects(client(server, 'x', token(-1)), { code: 0x86 });
     const short = await client(server, 'x', token(2));
-    const code = await new Promise(resolve => {
+    const code = new Promise(resolve => {
       short.once('disconnect', ({ reasonCode }) => resolve(reasonCode));
     });
-    equal(code, 0xa0);
-    await server.close();
+    await time.advance(2_000);
+    equal(await code, 0xa0);
   });
 
-  test('a token that is renewed in time keeps its client connected', async () => {
-    const server = await served({ authenticators: jwt() });
+  test('a token that is renewed in time keeps its client connected', async t => {
+    const { server, time } = await servedWithJwt(t);
     const { hostname, port } = new URL(server.urls[0]);
     const stream = await connectTcp({ host: hostname, port: Number(port) });
     const raw = new RawClient(stream, { clock: systemClock });
     const properties = (seconds: number): object => {
-      return { authenticationMethod: 'JWT', authenticationData: Buffer.from(token(seconds)) };
+      return {
+        authenticationMethod: 'JWT',
+        authenticationData: Buffer.from(token(seconds)),
+      };
     };
     equal((await raw.connect({ properties: properties(2) })).reasonCode, 0);
     raw.send({ type: PacketType.auth, reasonCode: 0x19, properties: properties(4) });
     await raw.expect({ type: PacketType.auth, reasonCode: 0 });
-    const begin = systemClock.monotonicMs();
-    await raw.expect({ type: PacketType.disconnect, reasonCode: 0xa0 }, { timeoutMs: 10_000 });
-    equal(systemClock.monotonicMs() - begin > 2_500, true);
+    await time.advance(2_500);
+    await raw.expectNothing();
+    await time.advance(1_500);
+    await raw.expect({ type: PacketType.disconnect, reasonCode: 0xa0 }, { timeoutMs: deadlineMs });
     raw.stream.destroy();
-    await server.close();
   });
 
   test('a service is asked, and no secret is logged', async () => {
@@ -115,18 +117,17 @@ suite('authenticators', { timeout: suiteMs }, () => {
         const isKnown = username === 'ada' && password === 'told-to-the-service';
         response.writeHead(200).end(JSON.stringify({ result: isKnown ? 'allow' : 'deny' }));
       });
-    }).listen(0, '127.0.0.1');
-    await once(service, 'listening');
-    await writeFile(file('bearer'), 'the-bearer-token\n');
-    const { port } = service.address() as AddressInfo;
+    });
+    const port = await listenLocally(site, service);
+    site.write('bearer', 'the-bearer-token\n');
     const server = await served({
       authenticators: [
-        { type: 'jwt', onError: 'refuse', keyFile: file('key'), tokenIn: 'username' },
+        { type: 'jwt', onError: 'refuse', keyFile: site.path('key'), tokenIn: 'username' },
         {
           type: 'http',
           onError: 'refuse',
           url: `http://127.0.0.1:${port}/?key=in-the-url`,
-          bearerFile: file('bearer'),
+          bearerFile: site.path('bearer'),
         },
       ],
     });
@@ -139,8 +140,8 @@ suite('authenticators', { timeout: suiteMs }, () => {
     service.close();
     service.closeAllConnections();
     await rejects(client(server, 'ada', 'told-to-the-service'), { code: 0x88 });
-    await server.close();
-    const log = lines.join('');
+    await site.stop();
+    const log = site.log;
     match(log, /"refused"/);
     match(log, /authenticator failed/);
     for (const secret of ['told-to', 'a-wrong', 'bearer-token', 'in-the-url', expired, good]) {
@@ -162,26 +163,26 @@ suite('authenticators', { timeout: suiteMs }, () => {
       // biome-ignore lint/suspicious/noTemplateCurlyInString: a variable of a rule
       'acl.toml': '[[rules]]\nallow = "publish"\ntopics = ["of/%u", "cn/${commonName}"]\n',
     };
-    for (const [name, content] of Object.entries(files)) await writeFile(file(name), content);
+    for (const [name, content] of Object.entries(files)) site.write(name, content);
     const server = await served({
       listeners: [
         {
           ...listener,
           port: 0,
           type: 'mqtts',
-          cert: file('server.crt'),
-          key: file('server.key'),
-          ca: file('ca.crt'),
+          cert: site.path('server.crt'),
+          key: site.path('server.key'),
+          ca: site.path('ca.crt'),
           requireClientCert: true,
         },
       ],
       authenticators: [{ type: 'certificate', onError: 'refuse' }],
-      acl: { file: file('acl.toml') },
+      acl: { file: site.path('acl.toml') },
     });
     const { port } = new URL(server.urls[0]);
     const publish = (topic: string): Promise<string> => {
-      const tls = ['--cafile', file('ca.crt'), '--cert', file('device.crt')];
-      const args = ['-h', 'localhost', '-p', port, ...tls, '--key', file('device.key')];
+      const tls = ['--cafile', site.path('ca.crt'), '--cert', site.path('device.crt')];
+      const args = ['-h', 'localhost', '-p', port, ...tls, '--key', site.path('device.key')];
       return run(
         'mosquitto_pub',
         [...args, '-V', '5', '-q', '1', '-t', topic, '-m', 'x'],
@@ -190,7 +191,7 @@ suite('authenticators', { timeout: suiteMs }, () => {
     };
     await publish('of/meter-7');
     await publish('cn/meter-7');
-    await server.close();
+    await site.stop();
     equal(server.broker.metrics.publishesUnauthorized, 0);
   });
 
@@ -203,9 +204,13 @@ suite('authenticators', { timeout: suiteMs }, () => {
       'server.crt': certificates.server.cert,
       'server.key': certificates.server.key,
     })) {
-      await writeFile(file(name), content);
+      site.write(name, content);
     }
-    const tls = { cert: file('server.crt'), key: file('server.key'), ca: file('ca.crt') };
+    const tls = {
+      cert: site.path('server.crt'),
+      key: site.path('server.key'),
+      ca: site.path('ca.crt'),
+    };
     const server = await served({
       listeners: [{ ...listener, port: 0, type: 'mqtts', ...tls }],
       authenticators: [{ type: 'certificate', onError: 'refuse' }, ...jwt()],
@@ -222,7 +227,7 @@ suite('authenticators', { timeout: suiteMs }, () => {
     const shown = { cert: foreign.cert, key: foreign.key, ca: certificates.ca };
     const socket = connect({ host: 'localhost', port: Number(port), ...shown });
     await once(socket.on('error', () => {}).resume(), 'close');
-    await server.close();
-    ok(lines.join('').includes('the certificate of the client is refused'));
+    await site.stop();
+    ok(site.log.includes('the certificate of the client is refused'));
   });
 });

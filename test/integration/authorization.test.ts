@@ -1,19 +1,18 @@
 /** Access rules over real sockets; and that `godwit explain` says what the server does. */
 import { deepEqual, equal, match, ok, rejects } from 'node:assert/strict';
 import { execFile } from 'node:child_process';
-import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { readFile } from 'node:fs/promises';
 import { after, before, suite, test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { PacketType } from '@godwit/protocol';
 import { systemClock } from '@godwit/runtime';
-import { type Config, defaultConfig, Server } from '@godwit/server';
+import { type Config, defaultConfig, type Server } from '@godwit/server';
 import { RawClient } from '@godwit/testkit';
 import { connectTcp } from '@godwit/transport/node';
-import { connectAsync, type IClientOptions, type MqttClient, type Packet } from 'mqtt';
+import type { IClientOptions, MqttClient, Packet } from 'mqtt';
 import { suiteMs } from '../support/inbox.ts';
+import { Site } from '../support/site.ts';
 
 const execute = promisify(execFile);
 const godwit = fileURLToPath(new URL('../../packages/cli/bin/godwit.js', import.meta.url));
@@ -49,46 +48,35 @@ topics = "site/secret"
 `;
 
 suite('access rules', { timeout: suiteMs }, () => {
-  let folder = '';
   let server: Server;
-  let config: Config;
-  const file = (name: string): string => join(folder, name);
+  let config: Partial<Config>;
 
+  const site = new Site({ after });
   before(async () => {
-    folder = await mkdtemp(join(tmpdir(), 'godwit-rules-'));
     for (const name of ['ada', 'bob']) {
-      const args = [godwit, 'passwd', '-b', file('users'), name, name];
+      const args = [godwit, 'passwd', '-b', site.path('users'), name, name];
       await execute(process.execPath, name === 'ada' ? [...args, '-c'] : args);
     }
-    await writeFile(file('acl.toml'), rules);
+    site.write('acl.toml', rules);
     const settings = [
       '[[authenticators]]',
       'type = "password"',
-      `file = ${JSON.stringify(file('users'))}`,
+      `file = ${JSON.stringify(site.path('users'))}`,
       '[acl]',
-      `file = ${JSON.stringify(file('acl.toml'))}`,
+      `file = ${JSON.stringify(site.path('acl.toml'))}`,
     ];
-    await writeFile(file('godwit.toml'), settings.join('\n'));
-    const [listener] = defaultConfig.listeners;
+    site.write('godwit.toml', settings.join('\n'));
     config = {
-      ...defaultConfig,
-      listeners: [{ ...listener, port: 0 }],
-      storage: { ...defaultConfig.storage, dataDir: file('data') },
-      authenticators: [{ type: 'password', onError: 'refuse', file: file('users') }],
-      acl: { file: file('acl.toml') },
+      storage: { ...defaultConfig.storage, dataDir: site.path('data') },
+      authenticators: [{ type: 'password', onError: 'refuse', file: site.path('users') }],
+      acl: { file: site.path('acl.toml') },
       log: { level: 'silent', format: 'json' },
     };
-    server = await Server.start(config, { write: () => {} });
-  });
-  after(async () => {
-    await server?.close();
-    await rm(folder, { recursive: true });
+    server = await site.serveConfig(config);
   });
 
   function client(name: string, options: IClientOptions = {}): Promise<MqttClient> {
-    return connectAsync(server.urls[0], {
-      protocolVersion: 5,
-      reconnectPeriod: 0,
+    return site.connectTo(server.urls[0], {
       username: name,
       password: name,
       ...options,
@@ -118,7 +106,7 @@ suite('access rules', { timeout: suiteMs }, () => {
   }
 
   async function explained(...args: readonly string[]): Promise<[number, string]> {
-    const all = [godwit, 'explain', ...args, '-c', file('godwit.toml')];
+    const all = [godwit, 'explain', ...args, '-c', site.path('godwit.toml')];
     try {
       return [0, (await execute(process.execPath, all)).stdout];
     } catch (error) {
@@ -166,7 +154,7 @@ suite('access rules', { timeout: suiteMs }, () => {
   test('who may connect', async () => {
     deepEqual(await explained('connect', '-u', 'ada', '-P', 'ada'), [
       0,
-      `password ${file('users')}: allow: knows the client\nlet in as "ada"\n`,
+      `password ${site.path('users')}: allow: knows the client\nlet in as "ada"\n`,
     ]);
     equal((await explained('connect', '-u', 'ada', '-P', 'x'))[0], 0x86);
     equal((await explained('connect'))[0], 0x87);
@@ -207,7 +195,7 @@ suite('access rules', { timeout: suiteMs }, () => {
     const gone = new Promise<number | undefined>(resolve => {
       ada.once('disconnect', ({ reasonCode }) => resolve(reasonCode));
     });
-    await writeFile(file('acl.toml'), rules.replace('["ada"]', '[]'));
+    site.write('acl.toml', rules.replace('["ada"]', '[]'));
     equal(await gone, 0x87);
     const again = await client('ada', { clientId: 'ada' });
     ok((await subscribed(again, 'site/#')) >= 0x80);
@@ -216,7 +204,7 @@ suite('access rules', { timeout: suiteMs }, () => {
   });
 
   test('what waits because of a permission that is gone does not come after a restart', async () => {
-    await writeFile(file('acl.toml'), rules);
+    site.write('acl.toml', rules);
     await server.reload();
     const first = await away();
     const subscriptions = ['site/#', 'home/ada/#'].map(filter => ({ filter, ...atLeastOnce }));
@@ -225,11 +213,10 @@ suite('access rules', { timeout: suiteMs }, () => {
     const publisher = await client('ada');
     for (const topic of ['site/1', 'site/2', 'home/ada/1']) await published(publisher, topic);
     await first.expect({ type: PacketType.publish, topic: 'site/1' });
-    await writeFile(file('acl.toml'), rules.replace('["ada"]', '[]'));
+    site.write('acl.toml', rules.replace('["ada"]', '[]'));
     await server.reload();
     await first.expect({ type: PacketType.disconnect, reasonCode: 0x87 });
-    await server.close();
-    server = await Server.start(config, { write: () => {} });
+    server = await site.serveConfig(config);
     const again = await away();
     await again.expect({ type: PacketType.publish, topic: 'home/ada/1' });
     await again.expectNothing();
@@ -237,15 +224,15 @@ suite('access rules', { timeout: suiteMs }, () => {
   });
 
   test('rules that were read on demand and are taken back at once are taken back', async () => {
-    const before = await readFile(file('acl.toml'), 'utf8');
-    await writeFile(file('acl.toml'), rules);
+    const before = await readFile(site.path('acl.toml'), 'utf8');
+    site.write('acl.toml', rules);
     await server.reload();
     const ada = await client('ada');
     equal(await subscribed(ada, 'site/#'), 0);
     const gone = new Promise<number | undefined>(resolve => {
       ada.once('disconnect', ({ reasonCode }) => resolve(reasonCode));
     });
-    await writeFile(file('acl.toml'), before);
+    site.write('acl.toml', before);
     equal(await gone, 0x87);
     await ada.endAsync();
   });

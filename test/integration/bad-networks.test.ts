@@ -2,22 +2,22 @@
 import { deepEqual, equal, match, rejects } from 'node:assert/strict';
 import dns from 'node:dns/promises';
 import { EventEmitter, once } from 'node:events';
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { readFileSync } from 'node:fs';
 import { connect, type Socket } from 'node:net';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import type { Duplex } from 'node:stream';
 import { suite, type TestContext, test } from 'node:test';
 import { connect as connectTls } from 'node:tls';
 import { Broker, type BrokerOptions } from '@godwit/broker';
 import { systemClock } from '@godwit/runtime';
-import { defaultConfig, Server } from '@godwit/server';
+import { defaultConfig } from '@godwit/server';
+import { Fixture } from '@godwit/testkit/fixture';
 import type { ByteStream } from '@godwit/transport';
 import { listenTcp, listenUrl } from '@godwit/transport/node';
 import { certificatesMissing, sharedCertificates } from '@godwit/transport/test-certificates';
 import { listenNative, nativeMissing } from '@godwit/transport-linux';
 import { type IClientOptions, type IConnackPacket, MqttClient } from 'mqtt';
 import { createWebSocketStream, WebSocket } from 'ws';
+import { Site } from '../support/site.ts';
 
 const host = '127.0.0.1';
 const noCertificates = await certificatesMissing();
@@ -43,17 +43,20 @@ async function connected(
   transport: (typeof transports)[number],
   { client: options, messageBytesMax, ...rest }: Setup = {},
 ): Promise<Connected> {
+  const fixture = new Fixture(t);
   const { ca, server } = await sharedCertificates();
   const tls = { certificates: [server] };
-  const broker = new Broker(rest);
+  const broker = fixture.own(new Broker(rest));
   const accept = (stream: ByteStream): void => broker.accept(stream);
-  const folder = mkdtempSync(join(tmpdir(), 'godwit-'));
-  const path = join(folder, 'socket');
+  const path = fixture.path('socket');
   const url = transport === 'unix' ? `unix:${path}` : `${transport}://${host}:0/`;
-  const listener = await (transport === 'native'
-    ? listenNative({ host, port: 0 }, accept)
-    : listenUrl(new URL(url), { tls, messageBytesMax }, accept));
+  const listener = fixture.own(
+    await (transport === 'native'
+      ? listenNative({ host, port: 0 }, accept)
+      : listenUrl(new URL(url), { tls, messageBytesMax }, accept)),
+  );
   const socket = transport === 'unix' ? connect(path) : connect(listener.port, host).setNoDelay();
+  fixture.defer(() => socket.destroy());
   await once(socket, 'connect');
   const isSecure = transport === 'mqtts' || transport === 'wss';
   const carrier = isSecure ? connectTls({ socket, ca, host }) : socket;
@@ -64,13 +67,7 @@ async function connected(
     ...options,
   });
   client.on('error', () => {});
-  t.after(async () => {
-    client.end(true);
-    socket.destroy();
-    await listener.close();
-    await broker.close();
-    rmSync(folder, { recursive: true });
-  });
+  fixture.defer(() => client.end(true));
   const connack = await new Promise<IConnackPacket>(resolve => client.once('connect', resolve));
   return { broker, client, connack, socket };
 }
@@ -181,32 +178,27 @@ suite('a host name with several addresses', linuxOnly, () => {
     resolveToBoth(t);
     const place = { host: 'localhost', port: 0 };
     const listener = { ...defaultConfig.listeners[0], ...place };
-    const server = await Server.start(
-      {
-        ...defaultConfig,
-        listeners: [listener, { ...listener, type: 'ws' }],
-        admin: { ...defaultConfig.admin, ...place },
-        log: { level: 'silent', format: 'json' },
-      },
-      process.stderr,
-    );
+    const site = new Site(t);
+    const server = await site.serveConfig({
+      listeners: [listener, { ...listener, type: 'ws' }],
+      admin: { ...defaultConfig.admin, ...place },
+    });
     const ports = [server.adminUrl!, ...server.urls].map(url => Number(new URL(url).port));
-    try {
-      for (const address of addresses) for (const port of ports) await reach(port, address);
-      equal((await fetch(`http://${addresses[1]}:${ports[0]}/healthz`)).status, 200);
-    } finally {
-      await server.close();
-    }
+    for (const address of addresses) for (const port of ports) await reach(port, address);
+    equal((await fetch(`http://${addresses[1]}:${ports[0]}/healthz`)).status, 200);
+    await site.stop();
     for (const port of ports) await rejects(reach(port, addresses[1]), { code: 'ECONNREFUSED' });
   });
 
   test('a listener that names the second address itself gets it', async t => {
     resolveToBoth(t);
-    const named = await listenTcp({ host: 'localhost', port: 0 }, stream => stream.destroy());
-    const own = await listenTcp({ host: addresses[1], port: named.port }, stream =>
-      stream.destroy(),
+    const fixture = new Fixture(t);
+    const named = fixture.own(
+      await listenTcp({ host: 'localhost', port: 0 }, stream => stream.destroy()),
     );
-    t.after(() => own.close());
+    const own = fixture.own(
+      await listenTcp({ host: addresses[1], port: named.port }, stream => stream.destroy()),
+    );
     await named.close();
     await reach(own.port, addresses[1]);
   });

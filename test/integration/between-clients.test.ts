@@ -1,5 +1,6 @@
 /** Through our broker from every client to every other, and between versions. */
 import { after, before, suite, test } from 'node:test';
+import { Fixture } from '@godwit/testkit/fixture';
 import { exchangeSuite, messagesInOrder } from '../support/exchange.ts';
 import { godwitClient } from '../support/godwit-client.ts';
 import { suiteMs } from '../support/inbox.ts';
@@ -13,13 +14,11 @@ import { allQoS, allVersions, type Software, versionNames } from '../support/sof
 const all: readonly Software[] = [godwitClient, mosquittoClients, new Paho(), mqttJs];
 
 suite('through our broker', { timeout: suiteMs }, () => {
+  const fixture = new Fixture({ after });
   let server: Server;
   before(async () => {
-    server = await startGodwit();
-  });
-  after(async () => {
-    for (const software of all) await software[Symbol.asyncDispose]();
-    await server[Symbol.asyncDispose]();
+    server = fixture.own(await startGodwit());
+    for (const software of all) fixture.own(software);
   });
   const port = (): number => server.port;
 

@@ -3,10 +3,11 @@ import { deepEqual, equal, ok } from 'node:assert/strict';
 import { once } from 'node:events';
 import { request } from 'node:http';
 import { connect, type Socket } from 'node:net';
-import { suite, test } from 'node:test';
-import { type Config, defaultConfig, Server } from '@godwit/server';
-import { connectAsync, type IClientOptions, MqttClient } from 'mqtt';
+import { after, suite, test } from 'node:test';
+import { type Config, defaultConfig, type Server } from '@godwit/server';
+import { type IClientOptions, MqttClient } from 'mqtt';
 import { suiteMs } from '../support/inbox.ts';
+import { Site } from '../support/site.ts';
 
 const listener = { ...defaultConfig.listeners[0], port: 0 };
 /** Headers of a WebSocket upgrade request. */
@@ -17,16 +18,15 @@ const upgrade = {
   'sec-websocket-key': 'AAAAAAAAAAAAAAAAAAAAAA==',
   'sec-websocket-protocol': 'mqtt',
 };
-const noStream = { write: (): void => {} };
+const site = new Site({ after });
 
-async function started(config: Partial<Config>): Promise<Server> {
+function started(config: Partial<Config>): Promise<Server> {
   const log = { level: 'silent', format: 'json' } as const;
-  return Server.start({ ...defaultConfig, listeners: [listener], log, ...config }, noStream);
+  return site.serveConfig({ listeners: [listener], log, ...config });
 }
 
 function dial(server: Server, options: IClientOptions = {}, index = 0): Promise<MqttClient> {
-  const settings = { protocolVersion: 5, reconnectPeriod: 0, ...options } as const;
-  return connectAsync(server.urls[index], settings);
+  return site.connectTo(server.urls[index], options);
 }
 
 /** The reason code of a refusal. */
@@ -61,7 +61,6 @@ suite('bounds, over real sockets', { timeout: suiteMs }, () => {
     equal(await refusal(dial(server)), 0x8a);
     equal(await server.broker.unban('address', '127.0.0.0/8'), true);
     await (await dial(server)).endAsync();
-    await server.close();
   });
 
   test('rates and numbers of connections, by address and by listener', async () => {
@@ -82,7 +81,6 @@ suite('bounds, over real sockets', { timeout: suiteMs }, () => {
     ok(codes.includes(0x9f), `${codes}`);
     deepEqual(new Set(codes), new Set([0, 0x9f]));
     for (const client of clients) await client.endAsync();
-    await server.close();
   });
 
   test('a publisher above its rate loses nothing, one that is to be told is told', async () => {
@@ -102,7 +100,6 @@ suite('bounds, over real sockets', { timeout: suiteMs }, () => {
     ok(slowed.broker.metrics.publishersPaused > 0);
     await publisher.endAsync();
     await subscriber.endAsync();
-    await slowed.close();
 
     const delivery = { ...defaultConfig.delivery, publishRatePolicy: 'refuse' } as const;
     const telling = await started({ limits, delivery });
@@ -115,7 +112,6 @@ suite('bounds, over real sockets', { timeout: suiteMs }, () => {
     const disconnected = told(publishing);
     for (let count = 0; count < 100; count += 1) publishing.publish('t', 'x');
     equal(await disconnected, 0x96);
-    await telling.close();
   });
 
   test('a SUBACK that the client does not take ends the connection with 0x95', async () => {
@@ -125,7 +121,6 @@ suite('bounds, over real sockets', { timeout: suiteMs }, () => {
     client.subscribe(Array.from({ length: 100 }, (_, at) => `${at}`));
     equal(await disconnected, 0x95);
     equal(server.broker.metrics.subscriptions, 0);
-    await server.close();
   });
 
   test('a WebSocket has no more kept for it before CONNECT than another connection', async () => {
@@ -177,7 +172,6 @@ suite('bounds, over real sockets', { timeout: suiteMs }, () => {
     }
     equal(metrics.connectsCut, 3);
     for (const socket of others) socket.destroy();
-    await server.close();
   });
 
   test('who retains without end leaves room for others, by whatever client identifier', async () => {
@@ -200,6 +194,5 @@ suite('bounds, over real sockets', { timeout: suiteMs }, () => {
     await new Promise<void>(resolve => void honest.once('connect', () => resolve()));
     for (let i = 0; i < 5; i += 1) equal(await retain(honest, `honest/${i}`), 0);
     await honest.endAsync();
-    await server.close();
   });
 });

@@ -2,29 +2,30 @@
 import { deepEqual, equal } from 'node:assert/strict';
 import { test } from 'node:test';
 import { mosquittoMissing, startMosquitto } from '@godwit/testkit/mosquitto';
-import { connectAsync } from 'mqtt';
 import { startGodwit } from '../support/server.ts';
+import { Site } from '../support/site.ts';
 
 test('a bridge gets no echo and keeps RETAIN', { skip: mosquittoMissing }, async t => {
   const subscribed = Promise.withResolvers<void>();
   const arrived = Promise.withResolvers<void>();
-  await using godwit = await startGodwit({
-    hooks: {
-      onSubscribe: () => subscribed.resolve(),
-      onPublish(_, { topic }) {
-        if (topic === 'site/up') arrived.resolve();
+  const site = new Site(t);
+  const godwit = site.own(
+    await startGodwit({
+      hooks: {
+        onSubscribe: () => subscribed.resolve(),
+        onPublish(_, { topic }) {
+          if (topic === 'site/up') arrived.resolve();
+        },
       },
-    },
-  });
-  await using mosquitto = await startMosquitto({
-    settings: ['connection site', `address 127.0.0.1:${godwit.port}`, 'topic site/# both 1'],
-  });
+    }),
+  );
+  const mosquitto = site.own(
+    await startMosquitto({
+      settings: ['connection site', `address 127.0.0.1:${godwit.port}`, 'topic site/# both 1'],
+    }),
+  );
   await subscribed.promise;
-  const client = await connectAsync(`mqtt://127.0.0.1:${mosquitto.port}`, {
-    protocolVersion: 5,
-    reconnectPeriod: 0,
-  });
-  t.after(() => client.end(true));
+  const client = await site.connectTo(`mqtt://127.0.0.1:${mosquitto.port}`);
   const seen: string[] = [];
   const last = Promise.withResolvers<void>();
   client.on('message', (topic, _, { retain }) => {

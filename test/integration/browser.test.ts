@@ -4,6 +4,7 @@ import { after, before, suite, test } from 'node:test';
 import { scramCredential, scramMethod } from '@godwit/auth';
 import { Broker, type ClientInfo } from '@godwit/broker';
 import { type Client, connect } from '@godwit/client';
+import { Fixture } from '@godwit/testkit/fixture';
 import type { ByteStream, Listener } from '@godwit/transport';
 import { listenWebSocket } from '@godwit/transport/node';
 import { certificatesMissing, testCertificates } from '@godwit/transport/test-certificates';
@@ -37,12 +38,13 @@ suite('chromium', {
   /** Clients whose connections have ended. */
   const gone = new Inbox<string>();
 
+  const fixture = new Fixture({ after });
   before(async () => {
     const ada = await scramCredential('engine', { hash: 'SHA-256', iterations: 4_096 });
     const authMethods = [scramMethod('SHA-256', name => (name === 'ada' ? ada : undefined))];
     const onDisconnect = ({ clientId }: ClientInfo): void => gone.push(clientId);
-    broker = new Broker({ hooks: { authMethods, onDisconnect } });
-    browser = await BrowserPage.open();
+    broker = fixture.own(new Broker({ hooks: { authMethods, onDisconnect } }));
+    browser = fixture.own(await BrowserPage.open());
     const { server } = await testCertificates();
     const { origin } = browser;
     const options = { host, port: 0, allowsOrigin: (asked: string) => asked === origin };
@@ -50,15 +52,10 @@ suite('chromium', {
       streams.add(stream);
       broker.accept(stream);
     };
-    listeners = await Promise.all([
-      listenWebSocket(options, accept),
-      listenWebSocket({ ...options, tls: { certificates: [server] } }, accept),
-    ]);
-  });
-  after(async () => {
-    await browser[Symbol.asyncDispose]();
-    for (const listener of listeners) await listener.close();
-    await broker.close();
+    listeners = [
+      fixture.own(await listenWebSocket(options, accept)),
+      fixture.own(await listenWebSocket({ ...options, tls: { certificates: [server] } }, accept)),
+    ];
   });
 
   const url = (): string => `ws://${listeners[0].address}/mqtt`;
@@ -217,7 +214,7 @@ suite('chromium', {
   test('keep alive and large writes go on while the timers of the page do not fire', {
     timeout,
   }, async t => {
-    t.after(() => browser.reopen());
+    new Fixture(t).defer(() => browser.reopen());
     await browser.page.evaluate('void (globalThis.setTimeout = () => 0)');
     await stay('hidden', 1);
     const events = await browser.page.evaluate(async () => {

@@ -12,6 +12,7 @@ import {
 } from '@godwit/client';
 import { connect } from '@godwit/client/node';
 import { scramSha256, scramSha512 } from '@godwit/client/scram';
+import { Fixture } from '@godwit/testkit/fixture';
 import type { Listener } from '@godwit/transport';
 import { listenTcp } from '@godwit/transport/node';
 import { suiteMs } from '../support/inbox.ts';
@@ -27,6 +28,7 @@ suite('the client and SCRAM', { timeout: suiteMs }, () => {
   /** The user name of each successful authentication. */
   const proved: string[] = [];
 
+  const fixture = new Fixture({ after });
   before(async () => {
     const ada = await scramCredential('engine', { hash: 'SHA-256', iterations });
     const emmy = await scramCredential('ring, = =2C', { hash: 'SHA-512', iterations });
@@ -35,23 +37,21 @@ suite('the client and SCRAM', { timeout: suiteMs }, () => {
       ['ada', ada],
       ['strict', strict],
     ]);
-    broker = new Broker({
-      hooks: {
-        authMethods: [
-          scramMethod('SHA-256', name => {
-            proved.push(name);
-            return users.get(name);
-          }),
-          scramMethod('SHA-512', name => (name === 'emmy, =' ? emmy : undefined)),
-        ],
-      },
-    });
-    listener = await listenTcp({ host, port: 0 }, stream => broker.accept(stream));
+    broker = fixture.own(
+      new Broker({
+        hooks: {
+          authMethods: [
+            scramMethod('SHA-256', name => {
+              proved.push(name);
+              return users.get(name);
+            }),
+            scramMethod('SHA-512', name => (name === 'emmy, =' ? emmy : undefined)),
+          ],
+        },
+      }),
+    );
+    listener = fixture.own(await listenTcp({ host, port: 0 }, stream => broker.accept(stream)));
     url = `mqtt://${listener.address}`;
-  });
-  after(async () => {
-    await listener.close();
-    await broker.close();
   });
 
   const open = (auth: EnhancedAuth): Promise<Client> => connect(url, { auth, timeoutMs });

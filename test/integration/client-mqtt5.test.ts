@@ -3,6 +3,7 @@ import { deepEqual, equal, ok } from 'node:assert/strict';
 import { after, before, suite, test } from 'node:test';
 import type { Client, ClientOptions, Message, Subscription } from '@godwit/client';
 import { connect, createClient } from '@godwit/client/node';
+import { Fixture } from '@godwit/testkit/fixture';
 import { mosquittoMissing, startMosquitto } from '@godwit/testkit/mosquitto';
 import { freshTopic } from '../support/exchange.ts';
 import { deadlineMs, suiteMs } from '../support/inbox.ts';
@@ -21,11 +22,11 @@ const servers = [
 
 for (const { name, missing, start } of servers) {
   suite(`our client on ${name}`, { skip: skipWhereMissing(missing), timeout: suiteMs }, () => {
+    const fixture = new Fixture({ after });
     let server: Server;
     before(async () => {
-      server = await start();
+      server = fixture.own(await start());
     });
-    after(() => server[Symbol.asyncDispose]());
     const url = (): string => `mqtt://127.0.0.1:${server.port}`;
     const open = (options: ClientOptions = {}): Promise<Client> =>
       connect(url(), { ...options, timeoutMs });

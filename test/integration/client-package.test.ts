@@ -5,18 +5,18 @@
 
 import { deepEqual, equal, ok } from 'node:assert/strict';
 import { execFile } from 'node:child_process';
-import { mkdir, mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { mkdir, readdir, readFile, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { after, before, suite, test } from 'node:test';
 import { promisify } from 'node:util';
 import { runInNewContext } from 'node:vm';
 import { brotliCompressSync, gzipSync } from 'node:zlib';
 import { Broker } from '@godwit/broker';
+import { Fixture } from '@godwit/testkit/fixture';
 import { Program } from '@godwit/testkit/program';
 import type { ByteStream } from '@godwit/transport';
 import { listenTcp, listenWebSocket } from '@godwit/transport/node';
-import { type BuildOptions, build as buildByEsbuild } from 'esbuild';
+import { type BuildOptions, build as buildByEsbuild, stop as stopEsbuild } from 'esbuild';
 import { build as buildByVite, type Rolldown } from 'vite';
 import { packArchives } from '../../tools/distribution/archives.ts';
 import { version } from '../../tools/distribution/workspace.ts';
@@ -38,12 +38,14 @@ interface Manifest {
 const entriesWithNeeds = ['./cbor', './msgpack', './protobuf', './otel', './store-contract'];
 
 suite('the client’s package', { timeout: suiteMs }, () => {
+  const fixture = new Fixture({ after });
   let folder = '';
   let home = '';
   let manifest: Manifest;
 
   before(async () => {
-    folder = await mkdtemp(join(tmpdir(), 'godwit-package-'));
+    folder = fixture.folder;
+    fixture.defer(stopEsbuild);
     home = join(folder, 'node_modules', '@godwit', 'client');
     await packArchives(folder, ['@godwit/client']);
     await mkdir(home, { recursive: true });
@@ -52,7 +54,6 @@ suite('the client’s package', { timeout: suiteMs }, () => {
     manifest = JSON.parse(await readFile(join(home, 'package.json'), 'utf8'));
     await writeFile(join(folder, 'package.json'), '{ "type": "module" }');
   });
-  after(() => rm(folder, { recursive: true }));
 
   async function program(name: string, text: string): Promise<string> {
     const path = join(folder, name);
@@ -189,12 +190,10 @@ suite('the client’s package', { timeout: suiteMs }, () => {
     const broker = new Broker();
     const accept = (stream: ByteStream): void => broker.accept(stream);
     const place = { host: '127.0.0.1', port: 0 };
-    const tcp = await listenTcp(place, accept);
-    const webSocket = await listenWebSocket(place, accept);
-    t.after(async () => {
-      await Promise.all([tcp.close(), webSocket.close()]);
-      await broker.close();
-    });
+    const servers = new Fixture(t);
+    servers.own(broker);
+    const tcp = servers.own(await listenTcp(place, accept));
+    const webSocket = servers.own(await listenWebSocket(place, accept));
     const path = await program(
       'conversation.js',
       `import { connect, MqttError } from '@godwit/client';

@@ -7,6 +7,7 @@ import type { Client, ClientOptions, Message, Subscription } from '@godwit/clien
 import { connect, createClient } from '@godwit/client/node';
 import { sleep, systemClock } from '@godwit/runtime';
 import { until } from '@godwit/testkit';
+import { Fixture } from '@godwit/testkit/fixture';
 import type { ByteStream, Listener } from '@godwit/transport';
 import { listenTcp } from '@godwit/transport/node';
 import { deadlineMs, suiteMs } from '../support/inbox.ts';
@@ -16,8 +17,8 @@ const timeoutMs = deadlineMs;
 const reconnect = { minMs: 5, maxMs: 50 } as const;
 
 /** A broker whose listener comes and goes on one port. */
-class Place implements AsyncDisposable {
-  readonly broker: Broker = new Broker();
+class Place extends Fixture {
+  readonly broker: Broker = this.own(new Broker());
   readonly #streams: Set<ByteStream> = new Set();
   #listener: Listener | undefined;
   #port = 0;
@@ -31,6 +32,7 @@ class Place implements AsyncDisposable {
       this.#streams.add(stream);
       this.broker.accept(stream);
     });
+    this.own(this.#listener);
     this.#port = this.#listener.port;
   }
 
@@ -43,11 +45,6 @@ class Place implements AsyncDisposable {
   async leave(): Promise<void> {
     await this.#listener?.close();
     this.cut();
-  }
-
-  async [Symbol.asyncDispose](): Promise<void> {
-    await this.#listener?.close();
-    await this.broker.close();
   }
 }
 

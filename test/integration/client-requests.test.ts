@@ -1,12 +1,11 @@
 /** Requests, compression and typed topics of our client, on our broker and on mosquitto. */
 import { deepEqual, equal, rejects } from 'node:assert/strict';
 import { suite, test } from 'node:test';
-import { Broker } from '@godwit/broker';
 import { json, Requester, respond, topic } from '@godwit/client';
 import { compress } from '@godwit/client/compress';
 import { connect } from '@godwit/client/node';
+import { Fixture } from '@godwit/testkit/fixture';
 import { mosquittoMissing, startMosquitto } from '@godwit/testkit/mosquitto';
-import { listenTcp } from '@godwit/transport/node';
 import { suiteMs } from '../support/inbox.ts';
 import { skipWhereMissing } from '../support/installed.ts';
 import { startGodwit } from '../support/server.ts';
@@ -68,17 +67,9 @@ for (const { name, start, missing } of brokers) {
   });
 }
 
-test('a server that forgets all: answers find their way again', { timeout: suiteMs }, async () => {
-  const serve = async (port: number) => {
-    const broker = new Broker();
-    const listener = await listenTcp({ host: '127.0.0.1', port }, stream => broker.accept(stream));
-    const stop = async (): Promise<void> => {
-      await listener.close();
-      await broker.close();
-    };
-    return { port: listener.port, stop };
-  };
-  const before = await serve(0);
+test('a server that forgets all: answers find their way again', { timeout: suiteMs }, async t => {
+  const fixture = new Fixture(t);
+  const before = fixture.own(await startGodwit());
   const url = `mqtt://127.0.0.1:${before.port}`;
   const reconnect = { minMs: 10, maxMs: 50 };
   await using service = await connect(url, { reconnect });
@@ -89,13 +80,10 @@ test('a server that forgets all: answers find their way again', { timeout: suite
   const requester = new Requester(client);
   equal((await requester.request('echo', '1', { timeoutMs })).text(), '1');
   const isBack = new Promise(resolve => service.on('up', resolve));
-  await before.stop();
-  const after = await serve(before.port);
+  await before[Symbol.asyncDispose]();
+  fixture.own(await startGodwit({}, before.port));
   await isBack;
   // answered after the renewal, which went first
   await service.publish('there', '', { qos: 1, timeoutMs });
   equal((await requester.request('echo', '2', { timeoutMs })).text(), '2');
-  await client.close();
-  await service.close();
-  await after.stop();
 });

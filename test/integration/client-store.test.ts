@@ -3,18 +3,14 @@
  * stored arrives, in order, and with QoS 2 once.
  */
 import assert from 'node:assert/strict';
-import { spawn } from 'node:child_process';
-import { once } from 'node:events';
-import { mkdtemp, rm } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
-import { createInterface } from 'node:readline';
 import { suite, test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { connect, createClient, fileStore } from '@godwit/client/node';
 import { systemClock } from '@godwit/runtime';
 import { SeededRandom } from '@godwit/testkit';
+import { Fixture } from '@godwit/testkit/fixture';
 import { mosquittoMissing, startMosquitto } from '@godwit/testkit/mosquitto';
+import { Program } from '@godwit/testkit/program';
 import { suiteMs } from '../support/inbox.ts';
 import { skipWhereMissing } from '../support/installed.ts';
 import { type Server, startGodwit } from '../support/server.ts';
@@ -32,25 +28,30 @@ async function run(
   args: string[],
   onLine?: (line: string, kill: () => void) => void,
 ): Promise<string[]> {
-  const child = spawn(process.execPath, ['--conditions=godwit-source', program, ...args], {
-    stdio: ['ignore', 'pipe', 'inherit'],
-  });
-  const exited = once(child, 'exit');
   const stored: string[] = [];
-  for await (const line of createInterface(child.stdout)) {
-    onLine?.(line, () => child.kill('SIGKILL'));
-    if (line !== 'started') stored.push(line);
-  }
-  const [code, signal] = await exited;
-  assert.deepEqual([code, signal], onLine === undefined ? [0, null] : [null, 'SIGKILL']);
+  await using child: Program = new Program(
+    process.execPath,
+    ['--conditions=godwit-source', program, ...args],
+    {
+      onLine(line) {
+        onLine?.(line, () => child.kill('SIGKILL'));
+        if (line !== 'started') stored.push(line);
+        return true;
+      },
+    },
+  );
+  const { code, stderr } = await child.outcome;
+  const expected = onLine === undefined ? [0, null] : [null, 'SIGKILL'];
+  assert.deepEqual([code, child.process.signalCode], expected, stderr || undefined);
   return stored;
 }
 
 async function killAgainAndAgain(server: Server): Promise<void> {
+  await using fixture = new Fixture();
   const random = new SeededRandom(server.port);
   const url = `mqtt://127.0.0.1:${server.port}`;
   const clientId = freshClientId('storing');
-  const directory = await mkdtemp(join(tmpdir(), 'godwit-interop-'));
+  const directory = fixture.folder;
   const received: string[] = [];
   // Mosquitto 2.0.11 exceeds a smaller Receive Maximum if this process is busy for a second.
   await using watcher = await connect(url, { receiveMaximum: 65_535 });
@@ -76,7 +77,6 @@ async function killAgainAndAgain(server: Server): Promise<void> {
   while (received.at(-1) !== 'end ') await new Promise<void>(done => systemClock.defer(done));
   await messages.unsubscribe();
   await watching;
-  await rm(directory, { recursive: true });
 
   const counts = new Map<string, number>();
   for (const message of received) counts.set(message, (counts.get(message) ?? 0) + 1);
@@ -111,10 +111,11 @@ suite('a client that is killed goes on with its store', { timeout: suiteMs * 2 }
     await killAgainAndAgain(server);
   });
 
-  test('a second process is refused, with a message that names the first', async () => {
+  test('a second process is refused, with a message that names the first', async t => {
+    const fixture = new Fixture(t);
     await using server = await startGodwit();
     const url = `mqtt://127.0.0.1:${server.port}`;
-    const directory = await mkdtemp(join(tmpdir(), 'godwit-interop-'));
+    const directory = fixture.folder;
     let error: Error | undefined;
     let isSecond = false;
     await run([url, directory, 'first', '1'], (line, kill) => {
@@ -127,6 +128,5 @@ suite('a client that is killed goes on with its store', { timeout: suiteMs * 2 }
       });
     });
     assert.match(error?.message ?? '', /is in use by process \d+ on/);
-    await rm(directory, { recursive: true });
   });
 });

@@ -5,13 +5,10 @@
 
 import { deepEqual, equal, match, rejects } from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
-import { mkdtemp, rm, writeFile } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import { after, before, suite, test } from 'node:test';
 import { connect as connectByWebSocket, ErrorCode, type MqttError } from '@godwit/client';
 import { connect, type NodeClientOptions, type TlsClientOptions } from '@godwit/client/node';
-import { type Config, defaultConfig, type ListenerConfig, Server } from '@godwit/server';
+import type { ListenerConfig, Server } from '@godwit/server';
 import { freePort } from '@godwit/testkit/free-port';
 import { mosquittoMissing, startMosquitto } from '@godwit/testkit/mosquitto';
 import {
@@ -22,7 +19,7 @@ import {
 import { suiteMs } from '../support/inbox.ts';
 import { skipWhereMissing } from '../support/installed.ts';
 import { proxiesMissing, startMicrosocks, startTinyproxy } from '../support/proxies.ts';
-import type { Server as RunningServer } from '../support/server.ts';
+import { Site } from '../support/site.ts';
 
 const host = '127.0.0.1';
 const timeoutMs = 60_000;
@@ -39,16 +36,14 @@ interface Urls {
 }
 
 suite('the client’s transports', { skip: await certificatesMissing(), timeout: suiteMs }, () => {
-  let folder = '';
   let certificates: TestCertificates;
   /** The certificate of a client; its key is encrypted. */
   let device: TlsClientOptions;
   let godwit: Server;
-  let mosquitto: RunningServer | undefined;
   const urls: { godwit?: Urls; mosquitto?: Urls } = {};
 
+  const site = new Site({ after });
   before(async () => {
-    folder = await mkdtemp(join(tmpdir(), 'godwit-client-transports-'));
     certificates = await testCertificates();
     const { cert, key } = await certificates.sign('device');
     const passphrase = 'open it';
@@ -58,37 +53,27 @@ suite('the client’s transports', { skip: await certificatesMissing(), timeout:
       { input: key },
     );
     device = { cert: Buffer.from(cert), key: encrypted, passphrase };
-    await writeFile(file('ca.crt'), certificates.ca);
-    await writeFile(file('server.crt'), certificates.server.cert);
-    await writeFile(file('server.key'), certificates.server.key);
+    site.write('ca.crt', certificates.ca);
+    site.write('server.crt', certificates.server.cert);
+    site.write('server.key', certificates.server.key);
     await startGodwit();
     if (mosquittoMissing === false) await startOther();
   });
-  after(async () => {
-    await godwit.close();
-    await mosquitto?.[Symbol.asyncDispose]();
-    await rm(folder, { recursive: true });
-  });
-
-  function file(name: string): string {
-    return join(folder, name);
-  }
 
   async function startGodwit(): Promise<void> {
     const common = { host, port: 0, backlog: 16 };
-    const tls = { cert: file('server.crt'), key: file('server.key') };
+    const tls = { cert: site.path('server.crt'), key: site.path('server.key') };
     const listeners: ListenerConfig[] = [
       { ...common, type: 'mqtt' },
       { ...common, type: 'mqtts', ...tls },
-      { ...common, type: 'mqtts', ...tls, ca: file('ca.crt'), requireClientCert: true },
+      { ...common, type: 'mqtts', ...tls, ca: site.path('ca.crt'), requireClientCert: true },
       { ...common, type: 'ws' },
       { ...common, type: 'wss', ...tls },
-      { ...common, type: 'unix', path: file('godwit.sock') },
+      { ...common, type: 'unix', path: site.path('godwit.sock') },
     ];
-    const config: Config = { ...defaultConfig, listeners };
-    godwit = await Server.start(config, { write: () => {} });
+    godwit = await site.serveConfig({ listeners });
     const [tcp, secure, mutual, ws, wss] = godwit.urls;
-    const unix = `unix:${file('godwit.sock')}`;
+    const unix = `unix:${site.path('godwit.sock')}`;
     urls.godwit = { tcp, tls: secure, mutual, ws, wss, unix };
   }
 
@@ -99,32 +84,34 @@ suite('the client’s transports', { skip: await certificatesMissing(), timeout:
       await freePort(),
       await freePort(),
     ];
-    const own = [`certfile ${file('server.crt')}`, `keyfile ${file('server.key')}`];
-    mosquitto = await startMosquitto({
-      settings: [
-        // No other user could read the test's files.
-        'user root',
-        `listener ${tls} ${host}`,
-        ...own,
-        `listener ${mutual} ${host}`,
-        ...own,
-        `cafile ${file('ca.crt')}`,
-        'require_certificate true',
-        `listener ${ws} ${host}`,
-        'protocol websockets',
-        `listener ${wss} ${host}`,
-        'protocol websockets',
-        ...own,
-        `listener 0 ${file('mosquitto.sock')}`,
-      ],
-    });
+    const own = [`certfile ${site.path('server.crt')}`, `keyfile ${site.path('server.key')}`];
+    const mosquitto = site.own(
+      await startMosquitto({
+        settings: [
+          // No other user could read the test's files.
+          'user root',
+          `listener ${tls} ${host}`,
+          ...own,
+          `listener ${mutual} ${host}`,
+          ...own,
+          `cafile ${site.path('ca.crt')}`,
+          'require_certificate true',
+          `listener ${ws} ${host}`,
+          'protocol websockets',
+          `listener ${wss} ${host}`,
+          'protocol websockets',
+          ...own,
+          `listener 0 ${site.path('mosquitto.sock')}`,
+        ],
+      }),
+    );
     urls.mosquitto = {
       tcp: `mqtt://${host}:${mosquitto.port}`,
       tls: `mqtts://${host}:${tls}`,
       mutual: `mqtts://${host}:${mutual}`,
       ws: `ws://${host}:${ws}/mqtt`,
       wss: `wss://${host}:${wss}/mqtt`,
-      unix: `unix:${file('mosquitto.sock')}`,
+      unix: `unix:${site.path('mosquitto.sock')}`,
     };
   }
 

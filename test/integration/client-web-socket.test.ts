@@ -3,6 +3,7 @@ import { deepEqual, equal, rejects } from 'node:assert/strict';
 import { test } from 'node:test';
 import { createBroker } from '@godwit/broker/node';
 import { connectAsync } from '@godwit/client/mqttjs';
+import { Fixture } from '@godwit/testkit/fixture';
 import { WebSocket } from 'ws';
 import { BrowserPage, chromiumMissing } from '../support/browser-page.ts';
 import { suiteMs } from '../support/inbox.ts';
@@ -27,7 +28,8 @@ test('keep alive holds in a page whose timers do not fire', {
   deepEqual([event, browser.complaints], ['pingresp', []]);
 });
 
-test('createWebsocket makes the connection, and its errors are reported', async () => {
+test('createWebsocket makes the connection, and its errors are reported', async t => {
+  const fixture = new Fixture(t);
   await using broker = await createBroker();
   const listener = await broker.listen('ws://127.0.0.1:0/mqtt');
   let calls = 0;
@@ -35,7 +37,9 @@ test('createWebsocket makes the connection, and its errors are reported', async 
     calls += 1;
     return new WebSocket(url, protocols);
   };
-  const client = await connectAsync(listener.url, { createWebsocket });
+  const client = fixture.own(await connectAsync(listener.url, { createWebsocket }), each =>
+    each.endAsync(true),
+  );
   await client.publishAsync('a', new Uint8Array(100_000), { qos: 2 });
   await client.endAsync();
   await listener.close();

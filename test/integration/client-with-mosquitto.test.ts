@@ -1,5 +1,6 @@
 /** Our client on Debian's mosquitto, each way with a client that others wrote. */
 import { after, before, suite } from 'node:test';
+import { Fixture } from '@godwit/testkit/fixture';
 import { mosquittoMissing, startMosquitto } from '@godwit/testkit/mosquitto';
 import { exchangeSuite } from '../support/exchange.ts';
 import { godwitClient } from '../support/godwit-client.ts';
@@ -13,11 +14,11 @@ import { allVersions } from '../support/software.ts';
 const skip = skipWhereMissing(mosquittoMissing || mosquittoClients.missing);
 
 suite('our client on mosquitto', { skip, timeout: suiteMs }, () => {
+  const fixture = new Fixture({ after });
   let server: Server;
   before(async () => {
-    server = await startMosquitto();
+    server = fixture.own(await startMosquitto());
   });
-  after(() => server[Symbol.asyncDispose]());
 
   for (const [publisher, subscriber] of [
     [mosquittoClients, godwitClient],

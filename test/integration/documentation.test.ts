@@ -1,16 +1,16 @@
 /** Every TypeScript example of the documentation has the right types, runs, and prints what it says. */
 import { deepEqual, equal } from 'node:assert/strict';
 import { execFile } from 'node:child_process';
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { after, before, suite, type TestContext, test } from 'node:test';
+import { after, before, suite, test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
-import { Broker } from '@godwit/broker';
+import { Fixture } from '@godwit/testkit/fixture';
 import { freePort } from '@godwit/testkit/free-port';
-import { listenTcp } from '@godwit/transport/node';
 import { examplesOf } from '../../tools/docs/examples.ts';
 import { readTree } from '../../tools/tidy/tree.ts';
+import { startGodwit } from '../support/server.ts';
 
 const run = promisify(execFile);
 const root = fileURLToPath(new URL('../..', import.meta.url));
@@ -25,17 +25,8 @@ const TSCONFIG = {
   include: ['*.ts'],
 };
 
-/** A broker for an example of a client, which takes for granted that there is one. */
-async function serve(t: TestContext, port: number): Promise<void> {
-  const broker = new Broker();
-  const listener = await listenTcp({ host: '127.0.0.1', port }, stream => broker.accept(stream));
-  t.after(async () => {
-    await listener.close();
-    await broker.close();
-  });
-}
-
 suite('examples of the documentation', () => {
+  const fixture = new Fixture({ after }, join(root, '.cache'));
   let folder = '';
   const ports: number[] = [];
   /** A second port, for examples with an HTTP server. */
@@ -45,7 +36,7 @@ suite('examples of the documentation', () => {
 
   before(async () => {
     mkdirSync(join(root, '.cache'), { recursive: true });
-    folder = mkdtempSync(join(root, '.cache', 'examples-'));
+    folder = fixture.folder;
     writeFileSync(join(folder, 'tsconfig.json'), JSON.stringify(TSCONFIG));
     httpPort = await freePort();
     for (const [index, { code }] of examples.entries()) {
@@ -53,7 +44,6 @@ suite('examples of the documentation', () => {
       writeFileSync(join(folder, `example-${index}.ts`), onFreePorts(code, index));
     }
   });
-  after(() => rmSync(folder, { recursive: true, force: true }));
 
   test('have the right types', { skip: examples.length === 0 }, async () => {
     const tsc = join(root, 'node_modules', '.bin', 'tsc');
@@ -63,7 +53,8 @@ suite('examples of the documentation', () => {
 
   for (const [index, { place, code, output }] of examples.entries()) {
     test(place, async t => {
-      if (code.includes('1883') && !/\blisten\w*\(/.test(code)) await serve(t, ports[index]);
+      if (code.includes('1883') && !/\blisten\w*\(/.test(code))
+        new Fixture(t).own(await startGodwit({}, ports[index]));
       const program = join(folder, `example-${index}.ts`);
       const { stdout } = await run(process.execPath, ['--conditions=godwit-source', program], {
         cwd: root,

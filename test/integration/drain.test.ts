@@ -1,12 +1,11 @@
 /** Graceful shutdown: clients are notified and redirected, and no message is lost. */
 
 import { match } from 'node:assert/strict';
-import { mkdtemp, rm } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { after, before, suite, type TestContext, test } from 'node:test';
+import { suite, test } from 'node:test';
 import type { Client } from '@godwit/client';
 import { connect } from '@godwit/client/node';
+import { Fixture } from '@godwit/testkit/fixture';
 import { freePort } from '@godwit/testkit/free-port';
 import { Program } from '@godwit/testkit/program';
 import { skipWhereMissing } from '../support/installed.ts';
@@ -18,10 +17,9 @@ const messages = 2_000;
 const pendingMax = 50;
 
 /** A server as people run it, once it listens. */
-async function serve(t: TestContext, port: number, ...options: string[]): Promise<Program> {
+async function serve(fixture: Fixture, port: number, ...options: string[]): Promise<Program> {
   const args = [launcher, 'serve', '--port', String(port), ...options];
-  const server = new Program(process.execPath, args);
-  t.after(() => server.stop('SIGKILL'));
+  const server = fixture.spawn(process.execPath, args);
   await server.line(/listening on mqtt:/);
   return server;
 }
@@ -37,7 +35,7 @@ class Arrivals {
   }
 
   /** Has mosquitto_sub subscribe at a port of this machine. */
-  async at(t: TestContext, port: number, ...options: string[]): Promise<Program> {
+  async at(fixture: Fixture, port: number, ...options: string[]): Promise<Program> {
     const args = ['-p', `${port}`, '-q', '1', '-t', 'load', '-d', '-F', '> %p', ...options];
     const program = Program.writingLines('mosquitto_sub', args, line => {
       if (!line.startsWith('> ')) return false;
@@ -45,7 +43,7 @@ class Arrivals {
       if (this.#numbers.size === messages) this.#all.resolve();
       return true;
     });
-    t.after(() => program.stop('SIGKILL'));
+    fixture.own(program);
     await program.line(/^Subscribed /);
     return program;
   }
@@ -68,20 +66,15 @@ async function publishAll(client: Client, onHalf: () => void): Promise<void> {
 const skip = skipWhereMissing(mosquittoClients.missing);
 
 suite('a server that is told to stop', { skip, timeout: 900_000 }, () => {
-  let folder = '';
-  before(async () => {
-    folder = await mkdtemp(join(tmpdir(), 'godwit-drain-'));
-  });
-  after(() => rm(folder, { recursive: true }));
-
   test('has its clients go on at another server, and loses nothing that it took', async t => {
+    const fixture = new Fixture(t);
     const [here, there] = [await freePort(), await freePort()];
     const reference = `shutdown.serverReference=127.0.0.1:${there}`;
-    const first = await serve(t, here, '--set', reference);
-    await serve(t, there);
+    const first = await serve(fixture, here, '--set', reference);
+    await serve(fixture, there);
     const arrivals = new Arrivals();
-    const left = await arrivals.at(t, here, '-V', '5');
-    await arrivals.at(t, there, '-V', '5');
+    const left = await arrivals.at(fixture, here, '-V', '5');
+    await arrivals.at(fixture, there, '-V', '5');
     await using client = await connect(`mqtt://127.0.0.1:${here}`);
     await publishAll(client, () => void first.stop('SIGTERM'));
     match(String(await first.ended), /ended \(0\)/);
@@ -90,17 +83,18 @@ suite('a server that is told to stop', { skip, timeout: 900_000 }, () => {
   });
 
   test('comes back with the sessions of those who wait for it', async t => {
+    const fixture = new Fixture(t);
     const port = await freePort();
-    const options = ['--data-dir', join(folder, 'data')];
-    const first = await serve(t, port, ...options);
+    const options = ['--data-dir', fixture.path('data')];
+    const first = await serve(fixture, port, ...options);
     const arrivals = new Arrivals();
-    await arrivals.at(t, port, '-V', '311', '-c', '-i', 'reader');
+    await arrivals.at(fixture, port, '-V', '311', '-c', '-i', 'reader');
     await using client = await connect(`mqtt://127.0.0.1:${port}`, {
       reconnect: { minMs: 10, maxMs: 100 },
     });
     let second: Promise<Program> | undefined;
     await publishAll(client, () => {
-      second = first.stop('SIGTERM').then(() => serve(t, port, ...options));
+      second = first.stop('SIGTERM').then(() => serve(fixture, port, ...options));
     });
     await second;
     await arrivals.all;

@@ -2,10 +2,7 @@
 import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdtemp, rm } from 'node:fs/promises';
 import { createServer, type Server } from 'node:http';
-import type { AddressInfo } from 'node:net';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { suite, type TestContext, test } from 'node:test';
 import { promisify } from 'node:util';
@@ -13,26 +10,20 @@ import type { ConnectRequest } from '@godwit/broker';
 import { createBroker } from '@godwit/broker/node';
 import { openEngine } from '@godwit/storage-local';
 import { createTestBroker } from '@godwit/testing';
+import { Fixture } from '@godwit/testkit/fixture';
 import { listenUrl } from '@godwit/transport/node';
-import { build } from 'esbuild';
+import { build, stop as stopEsbuild } from 'esbuild';
 import mqtt from 'mqtt';
 import { type ClientOptions, WebSocket, WebSocketServer } from 'ws';
 import { suiteMs } from '../support/inbox.ts';
+import { listenLocally } from '../support/listen-locally.ts';
 
 const page = { origin: 'https://app.example' };
 const rejects = (): Promise<never> => Promise.reject(new Error('the database is down'));
 
 async function httpServer(t: TestContext): Promise<{ server: Server; base: string }> {
   const server = createServer();
-  t.after(() => server.close());
-  await once(server.listen(0, '127.0.0.1'), 'listening');
-  return { server, base: `ws://127.0.0.1:${(server.address() as AddressInfo).port}` };
-}
-
-async function newFolder(t: TestContext): Promise<string> {
-  const folder = await mkdtemp(join(tmpdir(), 'godwit-embedded-'));
-  t.after(() => rm(folder, { recursive: true, force: true }));
-  return folder;
+  return { server, base: `ws://127.0.0.1:${await listenLocally(new Fixture(t), server)}` };
 }
 
 /** Connects with MQTT.js, publishes and leaves. */
@@ -127,7 +118,7 @@ suite('allowsOrigin', { timeout: suiteMs }, () => {
 
 suite('start and stop', { timeout: suiteMs }, () => {
   test('close undoes a listen and an attach that are in progress', async () => {
-    const broker = await createBroker();
+    await using broker = await createBroker();
     const server = createServer();
     const [{ url }] = await Promise.all([
       broker.listen('ws://127.0.0.1:0/mqtt'),
@@ -141,7 +132,8 @@ suite('start and stop', { timeout: suiteMs }, () => {
   });
 
   test('refused options unlock the data directory, unless a broker uses it', async t => {
-    const folder = await newFolder(t);
+    const fixture = new Fixture(t);
+    const { folder } = fixture;
     const limits = { connectionsMax: -1 };
     await assert.rejects(createBroker({ engine: await openEngine(folder), limits }), RangeError);
     await assert.rejects(
@@ -157,7 +149,8 @@ suite('start and stop', { timeout: suiteMs }, () => {
   });
 
   test('an ES module bundle serves and opens WebSockets, and leaves no global', async t => {
-    const outfile = join(await newFolder(t), 'app.mjs');
+    const fixture = new Fixture(t);
+    const outfile = join(fixture.folder, 'app.mjs');
     const contents = `
       import { createBroker } from '@godwit/broker/node';
       import { connect } from '@godwit/client/node';
@@ -167,6 +160,7 @@ suite('start and stop', { timeout: suiteMs }, () => {
       await client.close();
       await broker.close();`;
     const stdin = { contents, resolveDir: import.meta.dirname };
+    fixture.defer(stopEsbuild);
     await build({
       stdin,
       outfile,
@@ -195,7 +189,7 @@ suite('callbacks', { timeout: suiteMs }, () => {
     test(`a rejected onStream closes its connection at ${address}`, async t => {
       const warn = t.mock.method(process, 'emitWarning', () => {});
       const listener = await listenUrl(new URL(address), {}, (): unknown => rejects());
-      t.after(() => listener.close());
+      new Fixture(t).own(listener);
       await assert.rejects(visit(listener.url));
       assert.match(String(warn.mock.calls.at(-1)?.arguments[0]), /onStream failed/);
     });

@@ -3,6 +3,7 @@ import { deepEqual, equal } from 'node:assert/strict';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { Broker } from '@godwit/broker';
+import { Fixture } from '@godwit/testkit/fixture';
 import { freePort } from '@godwit/testkit/free-port';
 import { listenWebSocket } from '@godwit/transport/node';
 import { createServer, defaultClientConditions } from 'vite';
@@ -14,6 +15,7 @@ test('a page shows what sensors say', {
   skip: skipWhereMissing(chromiumMissing),
   timeout: suiteMs,
 }, async t => {
+  const fixture = new Fixture(t);
   const root = join(import.meta.dirname, '../..');
   const server = await createServer({
     root: join(root, 'examples/page'),
@@ -23,15 +25,13 @@ test('a page shows what sensors say', {
     resolve: { conditions: ['godwit-source', ...defaultClientConditions] },
     server: { host: '127.0.0.1', port: await freePort(), fs: { allow: [root] } },
   });
-  t.after(() => server.close());
+  fixture.own(server);
   await server.listen();
   const [address] = server.resolvedUrls?.local ?? [];
-  const broker = new Broker();
-  t.after(() => broker.close());
+  const broker = fixture.own(new Broker());
   const { origin } = new URL(address);
   const place = { host: '127.0.0.1', port: 0, allowsOrigin: (asked: string) => asked === origin };
-  const listener = await listenWebSocket(place, stream => broker.accept(stream));
-  t.after(() => listener.close());
+  const listener = fixture.own(await listenWebSocket(place, stream => broker.accept(stream)));
 
   await using browser = await BrowserPage.open();
   const { page } = browser;

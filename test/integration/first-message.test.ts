@@ -1,10 +1,11 @@
 /** Does what docs/start/first-message.md says, command by command, and sees what it shows. */
 import { equal, ok } from 'node:assert/strict';
-import { type ChildProcess, spawn, spawnSync } from 'node:child_process';
+import { type ChildProcess, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import { suite, test } from 'node:test';
 import { Broker } from '@godwit/broker';
+import { Fixture } from '@godwit/testkit/fixture';
 import { listenTcp } from '@godwit/transport/node';
 import { skipWhereMissing } from '../support/installed.ts';
 
@@ -15,7 +16,7 @@ const missing = spawnSync('mosquitto_sub', ['--help']).error !== undefined;
 const skip = skipWhereMissing(missing && 'mosquitto-clients is not installed');
 
 /** A reader's terminals: what was started last, and what it has shown. */
-class Terminals {
+class Terminals extends Fixture {
   readonly #port: number;
   readonly #subscribed: () => Promise<void>;
   readonly #running: ChildProcess[] = [];
@@ -23,6 +24,7 @@ class Terminals {
   #shown = '';
 
   constructor(port: number, subscribed: () => Promise<void>) {
+    super();
     this.#port = port;
     this.#subscribed = subscribed;
   }
@@ -32,7 +34,8 @@ class Terminals {
     if (command === 'npm start') return;
     const program = command.replace(/^mosquitto_\w+/, `exec $& -p ${this.#port}`);
     ok(program !== command, `not a command of Mosquitto's: ${command}`);
-    const child = spawn('sh', ['-c', program], { stdio: ['ignore', 'pipe', 'inherit'] });
+    const started = this.spawn('sh', ['-c', program]).input('');
+    const child = started.process;
     const isEndless = /^mosquitto_sub/.test(command) && !/ -[EC]\b/.test(command);
     if (/^mosquitto_sub/.test(command)) {
       this.#shown = '';
@@ -47,8 +50,8 @@ class Terminals {
       this.#running.push(child);
       await this.#subscribed();
     } else {
-      const [code] = await once(child, 'close');
-      equal(code, 0, command);
+      const { code, stderr } = await started.outcome;
+      equal(code, 0, `${command}\n${stderr}`);
     }
   }
 
@@ -58,30 +61,23 @@ class Terminals {
     while (this.#shown.length < text.length && child !== undefined) await once(child, 'shown');
     equal(this.#shown, text);
   }
-
-  close(): void {
-    for (const child of this.#running) child.kill();
-  }
 }
 
 suite('docs/start/first-message.md', { skip }, () => {
-  test('its commands show what it says', { timeout: 900_000 }, async () => {
+  test('its commands show what it says', { timeout: 900_000 }, async t => {
+    const fixture = new Fixture(t);
     let subscribed = Promise.withResolvers<void>();
-    const broker = new Broker({ hooks: { onSubscribe: () => subscribed.resolve() } });
-    const listener = await listenTcp({ host: '127.0.0.1', port: 0 }, stream => {
-      broker.accept(stream);
-    });
-    const terminals = new Terminals(listener.port, () => subscribed.promise);
-    try {
-      for (const [, kind, content] of readFileSync(PAGE, 'utf8').matchAll(BLOCK)) {
-        subscribed = Promise.withResolvers();
-        if (kind === 'sh') await terminals.type(content.trim());
-        else await terminals.expect(content);
-      }
-    } finally {
-      terminals.close();
-      await listener.close();
-      await broker.close();
+    const broker = fixture.own(new Broker({ hooks: { onSubscribe: () => subscribed.resolve() } }));
+    const listener = fixture.own(
+      await listenTcp({ host: '127.0.0.1', port: 0 }, stream => {
+        broker.accept(stream);
+      }),
+    );
+    const terminals = fixture.own(new Terminals(listener.port, () => subscribed.promise));
+    for (const [, kind, content] of readFileSync(PAGE, 'utf8').matchAll(BLOCK)) {
+      subscribed = Promise.withResolvers();
+      if (kind === 'sh') await terminals.type(content.trim());
+      else await terminals.expect(content);
     }
   });
 });

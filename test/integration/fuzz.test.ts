@@ -16,6 +16,7 @@ import {
 } from '@godwit/protocol';
 import { systemClock } from '@godwit/runtime';
 import { RawClient, SeededRandom } from '@godwit/testkit';
+import { Fixture } from '@godwit/testkit/fixture';
 import type { ByteStream } from '@godwit/transport';
 import { connectUrl, listenUrl } from '@godwit/transport/node';
 import { certificatesMissing, testCertificates } from '@godwit/transport/test-certificates';
@@ -121,36 +122,38 @@ suite('whole connections', { skip: await certificatesMissing() }, async () => {
   const { ca, server } = await testCertificates();
 
   for (const scheme of ['mqtts', 'ws', 'wss']) {
-    test(`${scheme}: seeds from ${firstSeed}, ${runs} of them`, async () => {
+    test(`${scheme}: seeds from ${firstSeed}, ${runs} of them`, async t => {
+      const fixture = new Fixture(t);
       const faults: string[] = [];
       let seed = firstSeed;
-      const broker = new Broker({
-        hooks: {
-          onProtocolError(_, _reasonCode, message) {
-            if (!message.startsWith('ProtocolError')) faults.push(`seed ${seed}: ${message}`);
+      const broker = fixture.own(
+        new Broker({
+          hooks: {
+            onProtocolError(_, _reasonCode, message) {
+              if (!message.startsWith('ProtocolError')) faults.push(`seed ${seed}: ${message}`);
+            },
           },
-        },
-      });
+        }),
+      );
       const tls = { certificates: [server] };
       const url = new URL(`${scheme}://127.0.0.1:0/mqtt`);
       // A busy machine must not cause a handshake timeout.
       const options = { tls, handshakeTimeoutMs: 3_600_000 };
-      const listener = await listenUrl(url, options, stream => void broker.accept(stream));
+      const listener = fixture.own(
+        await listenUrl(url, options, stream => void broker.accept(stream)),
+      );
       const connected = (): Promise<ByteStream> =>
         connectUrl(new URL(listener.url), { tls: { ca } });
-      try {
-        const witness = new RawClient(await connected(), { clock: systemClock });
-        await witness.connect({ clientId: 'witness' });
-        for (const end = firstSeed + runs; seed < end; seed += 1) {
-          const random = new SeededRandom(seed);
-          await say(await connected(), spoilt(conversation(random), random), random);
-        }
-        await witness.expectNothing();
-        witness.stream.destroy();
-      } finally {
-        await listener.close();
-        await broker.close();
+      const witness = new RawClient(await connected(), { clock: systemClock });
+      await witness.connect({ clientId: 'witness' });
+      for (const end = firstSeed + runs; seed < end; seed += 1) {
+        const random = new SeededRandom(seed);
+        await say(await connected(), spoilt(conversation(random), random), random);
       }
+      await witness.expectNothing();
+      witness.stream.destroy();
+      // Closing may report further faults.
+      await fixture.close();
       deepEqual(faults, []);
       const { protocolErrors, messagesReceived } = broker.metrics;
       ok(protocolErrors > 0 && messagesReceived > 0, 'it said nothing, or nothing wrong');

@@ -2,18 +2,17 @@
 
 import { deepEqual, equal, rejects } from 'node:assert/strict';
 import { execFile } from 'node:child_process';
-import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises';
+import { mkdir } from 'node:fs/promises';
 import { connect } from 'node:net';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import { after, before, suite, test } from 'node:test';
 import { promisify } from 'node:util';
 import { Identity } from '@godwit/auth';
 import { LdapAuthenticator, type LdapOptions } from '@godwit/auth/ldap';
 import type { ConnectRequest } from '@godwit/broker';
 import { systemClock } from '@godwit/runtime';
+import { Fixture } from '@godwit/testkit/fixture';
 import { freePort } from '@godwit/testkit/free-port';
-import { Program } from '@godwit/testkit/program';
+import type { Program } from '@godwit/testkit/program';
 import {
   certificatesMissing,
   type TestCertificates,
@@ -76,52 +75,46 @@ suite('slapd', {
   skip: skipWhereMissing(missing) || (await certificatesMissing()),
   timeout: suiteMs,
 }, () => {
-  let folder = '';
   let directory: Program;
   let certificates: TestCertificates;
   let [plain, secure] = ['', ''];
   /** The names of all accepted users. */
   const names = new Set<string>();
 
+  const fixture = new Fixture({ after });
   before(async () => {
-    folder = await mkdtemp(join(tmpdir(), 'godwit-slapd-'));
     certificates = await testCertificates();
-    const file = (name: string): string => join(folder, name);
     const { ca, server } = certificates;
-    await writeFile(file('ca'), ca);
-    await writeFile(file('cert'), server.cert);
-    await writeFile(file('key'), server.key);
-    await writeFile(file('entries.ldif'), entries);
-    await mkdir(file('data'));
+    fixture.write('ca', ca);
+    fixture.write('cert', server.cert);
+    fixture.write('key', server.key);
+    fixture.write('entries.ldif', entries);
+    await mkdir(fixture.path('data'));
     const settings = [
       ...['core', 'cosine', 'inetorgperson'].map(name => `include /etc/ldap/schema/${name}.schema`),
       'allow bind_anon_dn',
       'modulepath /usr/lib/ldap',
       'moduleload back_mdb',
-      `TLSCACertificateFile ${file('ca')}`,
-      `TLSCertificateFile ${file('cert')}`,
-      `TLSCertificateKeyFile ${file('key')}`,
+      `TLSCACertificateFile ${fixture.path('ca')}`,
+      `TLSCertificateFile ${fixture.path('cert')}`,
+      `TLSCertificateKeyFile ${fixture.path('key')}`,
       'database mdb',
       'suffix "dc=example"',
-      `directory ${file('data')}`,
+      `directory ${fixture.path('data')}`,
       'access to attrs=userPassword by anonymous auth by * none',
       'access to * by dn.exact="cn=reader,dc=example" read by self read by * auth',
     ];
-    await writeFile(file('slapd.conf'), `${settings.join('\n')}\n`);
+    fixture.write('slapd.conf', `${settings.join('\n')}\n`);
     await promisify(execFile)('/usr/sbin/slapadd', [
-      ...['-f', file('slapd.conf')],
-      ...['-l', file('entries.ldif')],
+      ...['-f', fixture.path('slapd.conf')],
+      ...['-l', fixture.path('entries.ldif')],
     ]);
     plain = `ldap://127.0.0.1:${await freePort()}`;
     secure = `ldaps://localhost:${await freePort()}`;
-    const command = `exec ${slapd} -f ${file('slapd.conf')} -h '${plain} ${secure}' -d 256 2>&1`;
-    directory = new Program('sh', ['-c', command]);
+    const command = `exec ${slapd} -f ${fixture.path('slapd.conf')} -h '${plain} ${secure}' -d 256 2>&1`;
+    directory = fixture.spawn('sh', ['-c', command]);
     await directory.line(/slapd starting/);
     await answering(Number(new URL(plain).port));
-  });
-  after(async () => {
-    await directory?.stop('SIGTERM');
-    await rm(folder, { recursive: true });
   });
 
   async function verdict(

@@ -5,13 +5,10 @@
 import assert from 'node:assert/strict';
 import { createPrivateKey } from 'node:crypto';
 import { once } from 'node:events';
-import { mkdtempSync, rmSync, statSync } from 'node:fs';
+import { statSync } from 'node:fs';
 import { createServer, request } from 'node:http';
-import type { AddressInfo } from 'node:net';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
-import { type TestContext, test } from 'node:test';
+import { test } from 'node:test';
 import {
   type AttachServerOptions,
   createBroker,
@@ -20,40 +17,36 @@ import {
 } from '@godwit/broker/node';
 import { createTestBroker } from '@godwit/testing';
 import { VirtualClock } from '@godwit/testkit';
+import { Fixture } from '@godwit/testkit/fixture';
 import { sharedCertificates } from '@godwit/transport/test-certificates';
 import mqtt, { type IClientOptions, type MqttClient } from 'mqtt';
 import { WebSocket, WebSocketServer } from 'ws';
+import { listenLocally } from '../support/listen-locally.ts';
+import { Site } from '../support/site.ts';
 
 const host = '127.0.0.1';
 type Way = 'listen' | 'attach' | 'handleUpgrade';
 type Options = ListenUrlOptions & AttachServerOptions;
 
 /** A broker that is reached over WebSocket in one of the three ways. */
-class Site {
-  readonly #t: TestContext;
+class Endpoint extends Fixture {
   broker!: EmbeddedBroker;
   port = 0;
   /** The identifier, address and listener of the latest client that was admitted. */
   readonly seen: { clientId?: string; remoteAddress?: string; listener?: string | undefined } = {};
-
-  constructor(t: TestContext) {
-    this.#t = t;
-  }
 
   async open(way: Way, options: Options): Promise<this> {
     const broker = await createBroker({
       hooks: { onConnect: client => void Object.assign(this.seen, client) },
     });
     this.broker = broker;
-    this.#t.after(() => broker.close());
+    this.own(broker);
     if (way === 'listen') {
       this.port = (await broker.listen(`ws://${host}:0/mqtt`, options)).port;
       return this;
     }
     const server = createServer((asked, response) => asked.pipe(response));
-    this.#t.after(() => server.close());
-    await once(server.listen(0, host), 'listening');
-    this.port = (server.address() as AddressInfo).port;
+    this.port = await listenLocally(this, server);
     if (way === 'attach') await broker.attach(server, options);
     else server.on('upgrade', (...upgrade) => broker.handleUpgrade(...upgrade, options));
     return this;
@@ -62,7 +55,7 @@ class Site {
   async connect(options: IClientOptions = {}, path = '/mqtt'): Promise<MqttClient> {
     const settings = { protocolVersion: 5, reconnectPeriod: 0, ...options } as const;
     const client = await mqtt.connectAsync(`ws://${host}:${this.port}${path}`, settings, false);
-    this.#t.after(() => void client.end(true));
+    this.defer(() => client.end(true));
     return client;
   }
 
@@ -81,12 +74,12 @@ class Site {
 
 type Row<Value> = readonly [
   value: Value,
-  observe: (site: Site) => Promise<unknown>,
+  observe: (site: Endpoint) => Promise<unknown>,
   expected: unknown,
 ];
-const seen = (name: keyof Site['seen'], options?: IClientOptions) => async (site: Site) =>
+const seen = (name: keyof Endpoint['seen'], options?: IClientOptions) => async (site: Endpoint) =>
   (await site.connect(options)) && site.seen[name];
-const admitsSeveral = async (site: Site): Promise<boolean> =>
+const admitsSeveral = async (site: Endpoint): Promise<boolean> =>
   (await Promise.all(Array.from({ length: 8 }, () => site.admits()))).every(Boolean);
 const foreignPage = { wsOptions: { origin: 'https://other.example' } };
 
@@ -146,15 +139,15 @@ for (const way of ['listen', 'attach', 'handleUpgrade'] as const) {
   for (const [name, [value, observe, expected]] of Object.entries(rows)) {
     if (absent[way].includes(name)) continue;
     test(`${way}: ${name} has an effect`, async t => {
-      assert.notDeepEqual(await observe(await new Site(t).open(way, {})), expected);
-      assert.deepEqual(await observe(await new Site(t).open(way, { [name]: value })), expected);
+      assert.notDeepEqual(await observe(await new Endpoint(t).open(way, {})), expected);
+      assert.deepEqual(await observe(await new Endpoint(t).open(way, { [name]: value })), expected);
     });
   }
 
   test(`${way}: a refusal reaches onHandshakeError and the broker's list`, async t => {
     const errors: string[] = [];
     const onHandshakeError = ({ message }: Error): void => void errors.push(message);
-    const site = await new Site(t).open(way, { allowsOrigin: () => false, onHandshakeError });
+    const site = await new Endpoint(t).open(way, { allowsOrigin: () => false, onHandshakeError });
     await site.admits(foreignPage);
     const expected = ['a page of https://other.example may not connect'];
     assert.deepEqual(errors, expected);
@@ -170,7 +163,7 @@ for (const way of ['listen', 'attach', 'handleUpgrade'] as const) {
       void clock.advance(300);
       return new Promise(() => {});
     };
-    const site = await new Site(t).open(way, { clock, handshakeTimeoutMs: 250, allowsOrigin });
+    const site = await new Endpoint(t).open(way, { clock, handshakeTimeoutMs: 250, allowsOrigin });
     assert.deepEqual(await Promise.all([site.refusal(), site.admits(foreignPage)]), [
       'had not finished after 250 ms',
       false,
@@ -180,20 +173,20 @@ for (const way of ['listen', 'attach', 'handleUpgrade'] as const) {
 
 for (const way of ['listen', 'attach'] as const) {
   test(`${way}: handshakesMax and ack have an effect`, async t => {
-    const site = await new Site(t).open(way, {
+    const site = await new Endpoint(t).open(way, {
       handshakesMax: 1,
       allowsOrigin: () => new Promise(() => {}),
     });
     const refusal = site.refusal();
     await Promise.race([site.admits(foreignPage), site.admits(foreignPage)]);
     assert.match(await refusal, /oldest of 1/);
-    await assert.rejects(new Site(t).open(way, { ack: 'quorum' }), /needs a cluster/);
+    await assert.rejects(new Endpoint(t).open(way, { ack: 'quorum' }), /needs a cluster/);
   });
 }
 
 test('listen: mode sets the permissions of a Unix socket', async t => {
-  const folder = mkdtempSync(join(tmpdir(), 'godwit-mode-'));
-  t.after(() => rmSync(folder, { recursive: true }));
+  const fixture = new Fixture(t);
+  const { folder } = fixture;
   await using broker = await createBroker();
   await broker.listen(`unix:${folder}/mqtt`, { mode: 0o604 });
   assert.equal(statSync(`${folder}/mqtt`).mode & 0o777, 0o604);
@@ -219,9 +212,9 @@ test('listen: a key may bring its own passphrase', async () => {
   const pem = createPrivateKey(server.key).export({ type: 'pkcs8', format: 'pem', ...encryption });
   const tls = { key: [{ pem, passphrase: 'own' }], cert: server.cert, passphrase: 'other' };
   const { url } = await broker.listen(`mqtts://${host}:0`, { tls });
-  const client = await mqtt.connectAsync(url, { ca }, false);
+  await using site = new Site();
+  const client = await site.connectTo(url, { ca, protocolVersion: 4 });
   assert.ok(client.connected);
-  await client.endAsync();
 });
 
 test('listen: the name of a file instead of PEM is reported', async t => {
@@ -249,15 +242,15 @@ test('listen: a plain listener warns that it cannot demand certificates', async 
 test('the test broker records the clients of a listener with rules', async () => {
   await using broker = await createTestBroker();
   const { url } = await broker.listen(undefined, { mountPoint: 'a/' });
-  const client = await mqtt.connectAsync(url);
+  await using site = new Site();
+  const client = await site.connectTo(url, { protocolVersion: 4 });
   await client.publishAsync('t', '');
   assert.equal((await broker.received('#')).topic, 'a/t');
   assert.notEqual(broker.recording.events.length, 0);
-  await client.endAsync();
 });
 
 test('attach leaves a request that offers HTTP/2 to the application, with its body', async t => {
-  const { port } = await new Site(t).open('attach', {});
+  const { port } = await new Endpoint(t).open('attach', {});
   const headers = {
     connection: 'Upgrade, HTTP2-Settings',
     upgrade: 'h2c',
@@ -278,9 +271,7 @@ test('handleUpgrade shares a server with ws, and answers 503 once the broker is 
     if (asked.url === '/mqtt') broker.handleUpgrade(asked, socket, head);
     else own.handleUpgrade(asked, socket, head, webSocket => webSocket.close(4000));
   });
-  t.after(() => server.close());
-  await once(server.listen(0, host), 'listening');
-  const url = `ws://${host}:${(server.address() as AddressInfo).port}`;
+  const url = `ws://${host}:${await listenLocally(new Fixture(t), server)}`;
   await (await mqtt.connectAsync(`${url}/mqtt`)).endAsync();
   assert.equal((await once(new WebSocket(`${url}/own`), 'close'))[0], 4000);
   await broker.close();
@@ -291,7 +282,7 @@ test('handleUpgrade refuses the client and warns if an option cannot hold', asyn
   const warn = t.mock.method(process, 'emitWarning', () => {});
   for (const options of [{ connectionsMax: 1 }, { mountPoint: 'a/#' }, { mountpoint: 'a/' }]) {
     assert.equal(
-      await (await new Site(t).open('handleUpgrade', options as Options)).admits(),
+      await (await new Endpoint(t).open('handleUpgrade', options as Options)).admits(),
       false,
     );
   }

@@ -2,20 +2,21 @@
 
 import { deepEqual, ok } from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
-import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir, userInfo } from 'node:os';
+import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { userInfo } from 'node:os';
 import { dirname, join } from 'node:path';
 import { after, before, suite, test } from 'node:test';
 import { parseMosquittoAcl, parseUsers } from '@godwit/auth';
-import { loadConfig, Server } from '@godwit/server';
+import { loadConfig } from '@godwit/server';
 import { mapMosquittoConf, readMosquittoConf } from '@godwit/server/data';
+import { Fixture } from '@godwit/testkit/fixture';
 import { freePort } from '@godwit/testkit/free-port';
 import { mosquittoMissing } from '@godwit/testkit/mosquitto';
-import { Program } from '@godwit/testkit/program';
 import { certificatesMissing, testCertificates } from '@godwit/transport/test-certificates';
 import { connectAsync, type IClientOptions } from 'mqtt';
 import { skipWhereMissing } from '../support/installed.ts';
 import { mosquittoSetups } from '../support/mosquitto-setups.ts';
+import { Site } from '../support/site.ts';
 
 const rules = `topic public/#
 user ada
@@ -75,8 +76,9 @@ suite('a migrated Mosquitto', {
     return file;
   }
 
+  const fixture = new Fixture({ after });
   before(async () => {
-    folder = mkdtempSync(join(tmpdir(), 'godwit-migrated-'));
+    folder = fixture.folder;
     const [own, other] = await Promise.all([testCertificates(), testCertificates()]);
     ca = own.ca;
     const stolen = await own.sign('stolen');
@@ -101,7 +103,6 @@ suite('a migrated Mosquitto', {
     write('odd-passwd', `my users\nbob:plain\n${line}:the boss\n`);
     write('odd-acl', `user ada # boss\ntopic #\nuser ada\ntopic home/a\ntopic dev/%u\n`);
   });
-  after(() => rmSync(folder, { recursive: true }));
 
   async function outcomes(urls: readonly string[]): Promise<string[]> {
     const found: string[] = [];
@@ -125,18 +126,15 @@ suite('a migrated Mosquitto', {
         filled(`${conf}\nuser ${userInfo().username}\nset_tcp_nodelay true`),
       );
       const urls = schemes.map((scheme, at) => `${scheme}://127.0.0.1:${ports[at]}`);
-      const mosquitto = new Program('sh', [
+      const site = new Site(t);
+      const mosquitto = site.spawn('sh', [
         '-c',
         'PATH=$PATH:/usr/sbin exec mosquitto -c "$0" 2>&1',
         path,
       ]);
-      let expected: string[];
-      try {
-        await mosquitto.line(/ running$/);
-        expected = await outcomes(urls);
-      } finally {
-        await mosquitto.stop('SIGKILL');
-      }
+      await mosquitto.line(/ running$/);
+      const expected = await outcomes(urls);
+      await mosquitto.stop();
       ok(name.endsWith('nothing else') || expected.some(line => line.includes('home/')));
       const { toml, closed } = mapMosquittoConf(
         await readMosquittoConf(path),
@@ -145,8 +143,7 @@ suite('a migrated Mosquitto', {
       );
       deepEqual(closed, []);
       const config = await loadConfig({ file: write('godwit.toml', toml) });
-      const server = await Server.start(config, { write: () => {} });
-      t.after(() => server.close());
+      await site.serveConfig(config);
       deepEqual(await outcomes(urls), expected);
     });
   }

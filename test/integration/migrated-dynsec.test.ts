@@ -45,7 +45,7 @@ async function mosquittoWith(site: Site, commands: readonly object[]) {
     `plugin ${plugin}`,
     `plugin_opt_config_file ${file}`,
   ];
-  const mosquitto = await startMosquitto({ folder: site.folder, settings });
+  const mosquitto = site.own(await startMosquitto({ folder: site.folder, settings }));
   const url = `mqtt://127.0.0.1:${mosquitto.port}`;
   const admin = await site.connectTo(url, { username: 'admin', password: 'admin' });
   await admin.publishAsync('$CONTROL/dynamic-security/v1', JSON.stringify({ commands }), {

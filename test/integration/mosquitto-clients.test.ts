@@ -2,6 +2,7 @@
 
 import { equal } from 'node:assert/strict';
 import { after, before, suite, test } from 'node:test';
+import { Fixture } from '@godwit/testkit/fixture';
 import { Program, run } from '@godwit/testkit/program';
 import { exchangeSuite } from '../support/exchange.ts';
 import { suiteMs } from '../support/inbox.ts';
@@ -14,13 +15,11 @@ suite('mosquitto_pub and mosquitto_sub', {
   skip: skipWhereMissing(mosquittoClients.missing),
   timeout: suiteMs,
 }, () => {
+  const fixture = new Fixture({ after });
   let server: Server;
   before(async () => {
-    server = await startGodwit();
-  });
-  after(async () => {
-    await mosquittoClients[Symbol.asyncDispose]();
-    await server[Symbol.asyncDispose]();
+    server = fixture.own(await startGodwit());
+    fixture.own(mosquittoClients);
   });
 
   const pair = {

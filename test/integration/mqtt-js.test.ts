@@ -1,6 +1,7 @@
 /** Our broker with npm's MQTT.js. */
 import { ok } from 'node:assert/strict';
 import { after, before, suite, test } from 'node:test';
+import { Fixture } from '@godwit/testkit/fixture';
 import { connectAsync } from 'mqtt';
 import { exchangeSuite } from '../support/exchange.ts';
 import { Inbox, suiteMs } from '../support/inbox.ts';
@@ -10,13 +11,11 @@ import { type Server, startGodwit } from '../support/server.ts';
 import { allVersions } from '../support/software.ts';
 
 suite('MQTT.js', { skip: skipWhereMissing(mqttJs.missing), timeout: suiteMs }, () => {
+  const fixture = new Fixture({ after });
   let server: Server;
   before(async () => {
-    server = await startGodwit();
-  });
-  after(async () => {
-    await mqttJs[Symbol.asyncDispose]();
-    await server[Symbol.asyncDispose]();
+    server = fixture.own(await startGodwit());
+    fixture.own(mqttJs);
   });
 
   const pair = { publisher: mqttJs, subscriber: mqttJs, port: () => server.port };
@@ -24,12 +23,14 @@ suite('MQTT.js', { skip: skipWhereMissing(mqttJs.missing), timeout: suiteMs }, (
 
   test('keep alive', async () => {
     const url = `mqtt://127.0.0.1:${server.port}`;
-    const client = await connectAsync(url, { keepalive: 1, reconnectPeriod: 0 });
+    const client = fixture.own(
+      await connectAsync(url, { keepalive: 1, reconnectPeriod: 0 }),
+      each => each.end(true),
+    );
     const answers = new Inbox<string>();
     client.on('packetreceive', ({ cmd }) => answers.push(cmd));
     client.on('close', () => answers.end(new Error('the connection is closed')));
     // Longer than one and a half times the interval.
     ok((await answers.take(3)).every(cmd => cmd === 'pingresp'));
-    await client.endAsync();
   });
 });

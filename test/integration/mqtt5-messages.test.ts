@@ -1,6 +1,7 @@
 /** What MQTT 5.0 adds to messages and subscriptions: our broker with paho and MQTT.js. */
 import { deepEqual, equal, ok } from 'node:assert/strict';
 import { after, before, suite, test } from 'node:test';
+import { Fixture } from '@godwit/testkit/fixture';
 import { freshTopic } from '../support/exchange.ts';
 import { suiteMs } from '../support/inbox.ts';
 import { skipWhereMissing } from '../support/installed.ts';
@@ -17,13 +18,11 @@ for (const library of [paho, mqttJs]) {
     skip: skipWhereMissing(library.missing),
     timeout: suiteMs,
   }, () => {
+    const fixture = new Fixture({ after });
     let server: GodwitServer;
     before(async () => {
-      server = await startGodwit();
-    });
-    after(async () => {
-      await library[Symbol.asyncDispose]();
-      await server[Symbol.asyncDispose]();
+      server = fixture.own(await startGodwit());
+      fixture.own(library);
     });
     const open = (options: Partial<LibraryOptions> = {}): Promise<LibraryClient> =>
       library.open(server.port, { version: 5, ...options });

@@ -3,6 +3,7 @@ import { deepEqual, equal, match, notEqual, rejects } from 'node:assert/strict';
 import { after, before, suite, test } from 'node:test';
 import { type Clock, systemClock } from '@godwit/runtime';
 import { VirtualClock } from '@godwit/testkit';
+import { Fixture } from '@godwit/testkit/fixture';
 import { freshTopic } from '../support/exchange.ts';
 import { suiteMs } from '../support/inbox.ts';
 import { skipWhereMissing } from '../support/installed.ts';
@@ -20,17 +21,15 @@ for (const library of [new Paho(), mqttJs]) {
     /** Time passes by hand, but what is ready is written at once. */
     const time = new VirtualClock();
     const clock: Clock = { ...time, defer: systemClock.defer };
+    const fixture = new Fixture({ after });
     let server: GodwitServer;
     before(async () => {
       const hooks = {
         authorizePublish: (_: unknown, { topic }: { topic: string }) => topic !== 'forbidden',
         authorizeSubscribe: (_: unknown, { filter }: { filter: string }) => filter !== 'forbidden',
       };
-      server = await startGodwit({ clock, hooks });
-    });
-    after(async () => {
-      await library[Symbol.asyncDispose]();
-      await server[Symbol.asyncDispose]();
+      server = fixture.own(await startGodwit({ clock, hooks }));
+      fixture.own(library);
     });
     const open = (options: Partial<LibraryOptions> = {}): Promise<LibraryClient> =>
       library.open(server.port, { version: 5, ...options });

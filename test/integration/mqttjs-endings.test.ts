@@ -1,11 +1,12 @@
 /** Programs on the entry for MQTT.js call back from `end` and exit by themselves, in every state. */
 import { equal } from 'node:assert/strict';
 import { execFile } from 'node:child_process';
-import { once } from 'node:events';
-import { type AddressInfo, createServer } from 'node:net';
+import { createServer } from 'node:net';
 import { suite, type TestContext, test } from 'node:test';
 import { promisify } from 'node:util';
+import { Fixture } from '@godwit/testkit/fixture';
 import { suiteMs } from '../support/inbox.ts';
+import { listenLocally } from '../support/listen-locally.ts';
 
 const run = promisify(execFile);
 
@@ -22,10 +23,9 @@ async function printed(t: TestContext, answer: readonly number[], body: string):
     socket.on('error', () => socket.destroy());
     socket.once('data', () => socket.write(Uint8Array.from(answer)));
   });
-  t.after(() => server.close());
-  await once(server.listen(0, '127.0.0.1'), 'listening');
+  const port = await listenLocally(new Fixture(t), server);
   const program = `import mqtt from '@godwit/client/mqttjs';
-    const url = (scheme = 'mqtt') => scheme + '://127.0.0.1:${(server.address() as AddressInfo).port}';
+    const url = (scheme = 'mqtt') => scheme + '://127.0.0.1:${port}';
     const ended = error => console.log('ended', error?.name ?? 'well');
     ${body}`;
   const args = ['--conditions=godwit-source', '--input-type=module', '--eval', program];

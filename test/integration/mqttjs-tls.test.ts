@@ -1,19 +1,16 @@
 /** The options of `tls.connect` have the same effect on MQTT.js and on our entry for its programs. */
 import { deepEqual, equal, rejects } from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
-import { once } from 'node:events';
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import type { AddressInfo } from 'node:net';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import { suite, type TestContext, test } from 'node:test';
 import { createSecureContext, createServer, type TLSSocket, type TlsOptions } from 'node:tls';
 import ours from '@godwit/client/mqttjs';
+import { Fixture } from '@godwit/testkit/fixture';
 import { certificatesMissing, sharedCertificates } from '@godwit/transport/test-certificates';
 import theirs from 'mqtt';
 import { generate } from 'mqtt-packet';
 import { suiteMs } from '../support/inbox.ts';
 import { skipWhereMissing } from '../support/installed.ts';
+import { listenLocally } from '../support/listen-locally.ts';
 
 const skip = skipWhereMissing(await certificatesMissing());
 
@@ -51,9 +48,7 @@ async function handshake(
       socket.write(generate({ cmd: 'connack', returnCode: 0, sessionPresent: false }));
     });
   });
-  t.after(() => server.close());
-  await once(server.listen(0, '127.0.0.1'), 'listening');
-  const url = `mqtts://127.0.0.1:${(server.address() as AddressInfo).port}`;
+  const url = `mqtts://127.0.0.1:${await listenLocally(new Fixture(t), server)}`;
   const client = await library.connectAsync(url, { ca, reconnectPeriod: 0, ...options });
   await client.endAsync();
   return seen!;
@@ -63,10 +58,7 @@ async function handshake(
 async function device(t: TestContext): Promise<{ cert: string; key: string; pfx: Buffer }> {
   const signed = await (await sharedCertificates()).sign('device');
   const [cert, key] = [String(signed.cert), String(signed.key)];
-  const folder = mkdtempSync(join(tmpdir(), 'godwit-pfx-'));
-  t.after(() => rmSync(folder, { recursive: true }));
-  const file = join(folder, 'device.pem');
-  writeFileSync(file, key + cert);
+  const file = new Fixture(t).write('device.pem', key + cert);
   const pfx = execFileSync('openssl', [
     'pkcs12',
     '-export',

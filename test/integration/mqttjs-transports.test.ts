@@ -1,11 +1,8 @@
 /** Programs for MQTT.js reach our server over TLS and WebSocket with the options they had. */
 import { deepEqual, equal, match } from 'node:assert/strict';
-import { mkdtemp, rm, writeFile } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import { after, before, suite, test } from 'node:test';
 import { connectAsync, type IClientOptions } from '@godwit/client/mqttjs';
-import { defaultConfig, Server } from '@godwit/server';
+import type { Server } from '@godwit/server';
 import {
   certificatesMissing,
   type TestCertificates,
@@ -13,6 +10,7 @@ import {
 } from '@godwit/transport/test-certificates';
 import { Inbox, suiteMs } from '../support/inbox.ts';
 import { skipWhereMissing } from '../support/installed.ts';
+import { Site } from '../support/site.ts';
 
 const host = '127.0.0.1';
 const reconnectPeriod = 0;
@@ -21,38 +19,30 @@ suite('the door for programs of MQTT.js, over', {
   skip: skipWhereMissing(await certificatesMissing()),
   timeout: suiteMs,
 }, () => {
-  let folder = '';
+  const site = new Site({ after });
   let certificates: TestCertificates;
   let device: { cert: string; key: string };
   let server: Server;
 
   before(async () => {
-    folder = await mkdtemp(join(tmpdir(), 'godwit-mqttjs-'));
     certificates = await testCertificates();
     const { cert, key } = await certificates.sign('device');
     device = { cert: String(cert), key: String(key) };
-    await writeFile(file('ca.crt'), certificates.ca);
-    await writeFile(file('server.crt'), certificates.server.cert);
-    await writeFile(file('server.key'), certificates.server.key);
+    site.write('ca.crt', certificates.ca);
+    site.write('server.crt', certificates.server.cert);
+    site.write('server.key', certificates.server.key);
     const common = { host, port: 0, backlog: 16 };
-    const tls = { cert: file('server.crt'), key: file('server.key') };
-    const config = {
-      ...defaultConfig,
+    const tls = { cert: site.path('server.crt'), key: site.path('server.key') };
+    server = await site.serveConfig({
       listeners: [
-        { ...common, ...tls, type: 'mqtts' as const },
-        { ...common, ...tls, type: 'mqtts' as const, ca: file('ca.crt'), requireClientCert: true },
-        { ...common, type: 'ws' as const },
-        { ...common, ...tls, type: 'wss' as const },
+        { ...common, ...tls, type: 'mqtts' },
+        { ...common, ...tls, type: 'mqtts', ca: site.path('ca.crt'), requireClientCert: true },
+        { ...common, type: 'ws' },
+        { ...common, ...tls, type: 'wss' },
       ],
-    };
-    server = await Server.start(config, { write: () => {} });
-  });
-  after(async () => {
-    await server.close();
-    await rm(folder, { recursive: true });
+    });
   });
 
-  const file = (name: string): string => join(folder, name);
   const port = (at: number): string => new URL(server.urls[at]).port;
   const ca = (): IClientOptions => ({ ca: certificates.ca });
 

@@ -1,16 +1,16 @@
 /** A program that uses the types of MQTT.js still compiles after its import is changed. */
 import { deepEqual, notEqual } from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
-import { mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { Fixture } from '@godwit/testkit/fixture';
 
 const modules = join(import.meta.dirname, '../..', 'node_modules');
 
 test('a typed program compiles with one changed import', t => {
-  const folder = mkdtempSync(join(tmpdir(), 'godwit-mqttjs-types-'));
-  t.after(() => rmSync(folder, { recursive: true }));
+  const fixture = new Fixture(t);
+  const { folder } = fixture;
   symlinkSync(modules, join(folder, 'node_modules'));
   const theirs = readFileSync(join(import.meta.dirname, 'programs', 'typed.ts'), 'utf8');
   const ours = theirs.replace("from 'mqtt';", "from '@godwit/client/mqttjs';");

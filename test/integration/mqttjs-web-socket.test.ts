@@ -6,9 +6,11 @@ import { type AddressInfo, createServer } from 'node:net';
 import { suite, type TestContext, test } from 'node:test';
 import { connect, connectAsync } from '@godwit/client/mqttjs';
 import { createClient } from '@godwit/client/node';
+import { Fixture } from '@godwit/testkit/fixture';
 import { generate, type Packet } from 'mqtt-packet';
 import { WebSocketServer } from 'ws';
 import { suiteMs } from '../support/inbox.ts';
+import { listenLocally } from '../support/listen-locally.ts';
 
 const connack: Packet = { cmd: 'connack', returnCode: 0, sessionPresent: false };
 
@@ -17,14 +19,14 @@ async function serve(
   t: TestContext,
   ...packets: Packet[]
 ): Promise<{ server: WebSocketServer; url: string }> {
-  const server = new WebSocketServer({ host: '127.0.0.1', port: 0 });
+  const fixture = new Fixture(t);
+  const server = fixture.own(new WebSocketServer({ host: '127.0.0.1', port: 0 }));
   server.on('connection', socket => {
-    t.after(() => socket.terminate());
+    fixture.defer(() => socket.terminate());
     socket.once('message', () => {
       for (const packet of packets) socket.send(generate(packet));
     });
   });
-  t.after(() => server.close());
   await once(server, 'listening');
   return { server, url: `ws://127.0.0.1:${(server.address() as AddressInfo).port}` };
 }
@@ -36,7 +38,8 @@ suite('a packet of 40 MB in one WebSocket message', { timeout: suiteMs }, () => 
   test('reaches a program for MQTT.js', async t => {
     const { url } = await serve(t, connack, large);
     const client = connect(url);
-    t.after(() => client.endAsync(true));
+    await using clients = new Fixture();
+    clients.defer(() => client.endAsync(true));
     const [topic, { length }] = await once(client, 'message');
     deepEqual([topic, length], ['a', payload.length]);
   });
@@ -75,10 +78,7 @@ suite('wsOptions', { timeout: suiteMs }, () => {
   });
 
   test('handshakeTimeout ends an attempt that the server does not answer', async t => {
-    const server = createServer(socket => t.after(() => socket.destroy()));
-    t.after(() => server.close());
-    await once(server.listen(0, '127.0.0.1'), 'listening');
-    const url = `ws://127.0.0.1:${(server.address() as AddressInfo).port}`;
+    const url = `ws://127.0.0.1:${await listenLocally(new Fixture(t), createServer())}`;
     await rejects(
       connectAsync(url, { wsOptions: { handshakeTimeout: 10 } }),
       /handshake has timed out/,

@@ -1,5 +1,6 @@
 /** Our broker with Debian's python3-paho-mqtt. */
 import { after, before, suite } from 'node:test';
+import { Fixture } from '@godwit/testkit/fixture';
 import { exchangeSuite } from '../support/exchange.ts';
 import { suiteMs } from '../support/inbox.ts';
 import { skipWhereMissing } from '../support/installed.ts';
@@ -10,13 +11,11 @@ import { allVersions } from '../support/software.ts';
 const paho = new Paho();
 
 suite('paho', { skip: skipWhereMissing(paho.missing), timeout: suiteMs }, () => {
+  const fixture = new Fixture({ after });
   let server: Server;
   before(async () => {
-    server = await startGodwit();
-  });
-  after(async () => {
-    await paho[Symbol.asyncDispose]();
-    await server[Symbol.asyncDispose]();
+    server = fixture.own(await startGodwit());
+    fixture.own(paho);
   });
 
   const pair = { publisher: paho, subscriber: paho, port: () => server.port };

@@ -2,18 +2,17 @@
 
 import { deepEqual, equal, match, ok, rejects } from 'node:assert/strict';
 import { execFile } from 'node:child_process';
-import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { readFile, writeFile } from 'node:fs/promises';
 import { after, before, suite, test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
-import { type Config, defaultConfig, Server } from '@godwit/server';
+import type { Server } from '@godwit/server';
 import { run } from '@godwit/testkit/program';
-import { connectAsync, type MqttClient } from 'mqtt';
+import type { MqttClient } from 'mqtt';
 import { suiteMs } from '../support/inbox.ts';
 import { isInstalled, skipWhereMissing } from '../support/installed.ts';
 import { mosquittoClients } from '../support/mosquitto-clients.ts';
+import { Site } from '../support/site.ts';
 
 const execute = promisify(execFile);
 const godwit = fileURLToPath(new URL('../../packages/cli/bin/godwit.js', import.meta.url));
@@ -22,35 +21,26 @@ const noPasswd = isInstalled('sh', '-c', 'command -v mosquitto_passwd')
   : 'mosquitto_passwd is not installed: sudo apt-get install mosquitto';
 
 suite('password file', { timeout: suiteMs }, () => {
-  let folder = '';
   let users = '';
-  const lines: string[] = [];
-  before(async () => {
-    folder = await mkdtemp(join(tmpdir(), 'godwit-passwords-'));
-    users = join(folder, 'users');
+  const site = new Site({ after });
+  before(() => {
+    users = site.path('users');
   });
-  after(() => rm(folder, { recursive: true }));
 
   const passwd = (...args: readonly string[]): Promise<unknown> =>
     execute(process.execPath, [godwit, 'passwd', ...args]);
 
   async function served(): Promise<Server> {
-    lines.length = 0;
-    const [listener] = defaultConfig.listeners;
-    const config: Config = {
-      ...defaultConfig,
-      listeners: [{ ...listener, port: 0 }],
+    await site.stop();
+    site.log = '';
+    return site.serveConfig({
       authenticators: [{ type: 'password', onError: 'refuse', file: users }],
       log: { level: 'debug', format: 'json' },
-    };
-    const server = await Server.start(config, { write: line => lines.push(line) });
-    await server.log.open();
-    return server;
+    });
   }
 
   function client(server: Server, username?: string, password?: string): Promise<MqttClient> {
-    const options = { protocolVersion: 5, reconnectPeriod: 0, username, password } as const;
-    return connectAsync(server.urls[0], options);
+    return site.connectTo(server.urls[0], { username, password });
   }
 
   test('MQTT.js: the right password only; who changes it has the old one’s user go', async () => {
@@ -79,8 +69,8 @@ suite('password file', { timeout: suiteMs }, () => {
     await server.reload();
     ok(bob.connected, 'a file with faults changes nothing');
     await bob.endAsync();
-    await server.close();
-    const log = lines.join('');
+    await site.stop();
+    const log = site.log;
     match(log, /users:1: expected name:hash/);
     match(log, /"refused".*|wrong password/);
     equal(/engine|builder|difference|wrong-password|secret-in-the-file/.test(log), false);
@@ -109,6 +99,5 @@ suite('password file', { timeout: suiteMs }, () => {
       await publish('ours', 'x', version);
       await rejects(publish('new', 'with', version));
     }
-    await server.close();
   });
 });

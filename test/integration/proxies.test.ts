@@ -4,12 +4,11 @@
  */
 
 import { deepEqual, equal, ok } from 'node:assert/strict';
-import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
+import { readFile } from 'node:fs/promises';
 import { connect } from 'node:net';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import { after, before, suite, test } from 'node:test';
 import { Broker, type ClientInfo } from '@godwit/broker';
+import { Fixture } from '@godwit/testkit/fixture';
 import { freePort } from '@godwit/testkit/free-port';
 import { Program, run } from '@godwit/testkit/program';
 import type { ByteStream } from '@godwit/transport';
@@ -23,6 +22,7 @@ import { connectAsync } from 'mqtt';
 import { Inbox, suiteMs } from '../support/inbox.ts';
 import { isInstalled, skipWhereMissing } from '../support/installed.ts';
 import { mosquittoClients } from '../support/mosquitto-clients.ts';
+import { startOwned } from '../support/start-owned.ts';
 
 const host = '127.0.0.1';
 /** The clients' source address, which differs from the proxy's. */
@@ -42,30 +42,27 @@ interface Backend {
   readonly webPort: number;
   readonly clients: Inbox<ClientInfo>;
   readonly streams: ByteStream[];
-  stop(): Promise<void>;
+  close(): Promise<void>;
 }
 
-async function startBackend(): Promise<Backend> {
-  const clients = new Inbox<ClientInfo>();
-  const streams: ByteStream[] = [];
-  const broker = new Broker({ hooks: { onConnect: client => clients.push(client) } });
-  const accept = (stream: ByteStream): void => {
-    streams.push(stream);
-    broker.accept(stream);
-  };
-  const proxies = ['127.0.0.1'];
-  const plain = await listenTcp({ host, port: 0, proxyProtocol: proxies }, accept);
-  const web = await listenWebSocket({ host, port: 0, forwardedFor: proxies }, accept);
-  return {
-    port: plain.port,
-    webPort: web.port,
-    clients,
-    streams,
-    async stop() {
-      await Promise.all([plain.close(), web.close()]);
-      await broker.close();
-    },
-  };
+function startBackend(): Promise<Backend> {
+  return startOwned(async fixture => {
+    const clients = new Inbox<ClientInfo>();
+    const streams: ByteStream[] = [];
+    const broker = fixture.own(
+      new Broker({ hooks: { onConnect: client => clients.push(client) } }),
+    );
+    const accept = (stream: ByteStream): void => {
+      streams.push(stream);
+      broker.accept(stream);
+    };
+    const proxies = ['127.0.0.1'];
+    const plain = fixture.own(await listenTcp({ host, port: 0, proxyProtocol: proxies }, accept));
+    const web = fixture.own(
+      await listenWebSocket({ host, port: 0, forwardedFor: proxies }, accept),
+    );
+    return { port: plain.port, webPort: web.port, clients, streams };
+  });
 }
 
 /** The block of the documentation in `language`, with other addresses and files. */
@@ -101,33 +98,27 @@ async function listening(program: Program, port: number): Promise<void> {
 }
 
 suite('behind a proxy', { skip: skipWhereMissing(missing), timeout: 2 * suiteMs }, () => {
-  let folder = '';
+  const fixture = new Fixture({ after });
   let certificates: TestCertificates;
   before(async () => {
-    folder = await mkdtemp(join(tmpdir(), 'godwit-proxies-'));
     certificates = await testCertificates();
     const device = await certificates.sign('device-7');
     const { cert, key } = certificates.server;
-    await writeFile(file('ca.crt'), certificates.ca);
-    await writeFile(file('broker.crt'), cert);
-    await writeFile(file('broker.key'), key);
-    await writeFile(file('broker.pem'), cert + key);
-    await writeFile(file('device.crt'), device.cert);
-    await writeFile(file('device.key'), device.key);
+    fixture.write('ca.crt', certificates.ca);
+    fixture.write('broker.crt', cert);
+    fixture.write('broker.key', key);
+    fixture.write('broker.pem', cert + key);
+    fixture.write('device.crt', device.cert);
+    fixture.write('device.key', device.key);
   });
-  after(() => rm(folder, { recursive: true }));
-
-  function file(name: string): string {
-    return join(folder, name);
-  }
 
   function plain(port: number): string[] {
     return ['-h', host, '-p', `${port}`, '-A', clientHost];
   }
 
   function secure(port: number): string[] {
-    const own = ['--cert', file('device.crt'), '--key', file('device.key')];
-    return [...plain(port), '--cafile', file('ca.crt'), ...own];
+    const own = ['--cert', fixture.path('device.crt'), '--key', fixture.path('device.key')];
+    return [...plain(port), '--cafile', fixture.path('ca.crt'), ...own];
   }
 
   async function exchange(args: readonly string[]): Promise<void> {
@@ -150,9 +141,11 @@ suite('behind a proxy', { skip: skipWhereMissing(missing), timeout: 2 * suiteMs 
     await come;
   }
 
-  test('HAProxy: PROXY version 2, checks, weights, and the spare one at the end', async () => {
-    const backends = await Promise.all([startBackend(), startBackend(), startBackend()]);
-    const [one, two, spare] = backends;
+  test('HAProxy: PROXY version 2, checks, weights, and the spare one at the end', async t => {
+    const servers = new Fixture(t);
+    const one = servers.own(await startBackend());
+    const two = servers.own(await startBackend());
+    const spare = servers.own(await startBackend());
     const [port, securePort] = [await freePort(), await freePort()];
     const config = await configuration('haproxy', {
       '0.0.0.0:1883': `${host}:${port}`,
@@ -160,43 +153,45 @@ suite('behind a proxy', { skip: skipWhereMissing(missing), timeout: 2 * suiteMs 
       '10.0.0.1:1883': `${host}:${one.port}`,
       '10.0.0.2:1883': `${host}:${two.port}`,
       '10.0.0.3:1883': `${host}:${spare.port}`,
-      '/etc/haproxy/broker.pem': file('broker.pem'),
-      '/etc/haproxy/devices.crt': file('ca.crt'),
+      '/etc/haproxy/broker.pem': fixture.path('broker.pem'),
+      '/etc/haproxy/devices.crt': fixture.path('ca.crt'),
     });
-    await writeFile(file('haproxy.cfg'), config);
+    fixture.write('haproxy.cfg', config);
     // HAProxy reports the state of its servers on standard error.
-    const proxy = new Program('sh', ['-c', 'exec haproxy -db -f "$0" 2>&1', file('haproxy.cfg')]);
-    try {
-      await listening(proxy, port);
-      await two.stop();
-      // Until HAProxy marks a stopped server as down, it may send a client there and then cut it off.
-      await proxy.line(/brokers\/two is DOWN/);
-      await reaches(one, plain(port));
-      await exchange(plain(port));
-      const [subscriber, publisher] = await one.clients.take(2);
-      deepEqual([subscriber.remoteAddress, publisher.remoteAddress], [clientHost, clientHost]);
-      await exchange(secure(securePort));
-      const named = one.streams.filter(({ peerCertificate }) => peerCertificate !== undefined);
-      deepEqual(
-        named.map(({ remoteAddress, peerCertificate }) => [
-          remoteAddress,
-          peerCertificate?.commonName,
-        ]),
-        Array(2).fill([clientHost, 'device-7']),
-      );
-      // Its health checks speak for the proxy itself.
-      ok(one.streams.some(({ remoteAddress }) => remoteAddress === host));
-      await one.stop();
-      await reaches(spare, plain(port));
-      await exchange(plain(port));
-    } finally {
-      await proxy.stop('SIGTERM');
-      await Promise.all(backends.map(backend => backend.stop()));
-    }
+    const proxy = new Program('sh', [
+      '-c',
+      'exec haproxy -db -f "$0" 2>&1',
+      fixture.path('haproxy.cfg'),
+    ]);
+    servers.own(proxy);
+    await listening(proxy, port);
+    await two.close();
+    // Until HAProxy marks a stopped server as down, it may send a client there and then cut it off.
+    await proxy.line(/brokers\/two is DOWN/);
+    await reaches(one, plain(port));
+    await exchange(plain(port));
+    const [subscriber, publisher] = await one.clients.take(2);
+    deepEqual([subscriber.remoteAddress, publisher.remoteAddress], [clientHost, clientHost]);
+    await exchange(secure(securePort));
+    const named = one.streams.filter(({ peerCertificate }) => peerCertificate !== undefined);
+    deepEqual(
+      named.map(({ remoteAddress, peerCertificate }) => [
+        remoteAddress,
+        peerCertificate?.commonName,
+      ]),
+      Array(2).fill([clientHost, 'device-7']),
+    );
+    // Its health checks speak for the proxy itself.
+    ok(one.streams.some(({ remoteAddress }) => remoteAddress === host));
+    await one.close();
+    await reaches(spare, plain(port));
+    await exchange(plain(port));
   });
 
-  test('nginx: TLS ended by its stream module, WebSockets passed on, and the spare one', async () => {
-    const [one, spare] = await Promise.all([startBackend(), startBackend()]);
+  test('nginx: TLS ended by its stream module, WebSockets passed on, and the spare one', async t => {
+    const servers = new Fixture(t);
+    const one = servers.own(await startBackend());
+    const spare = servers.own(await startBackend());
     const [port, webPort] = [await freePort(), await freePort()];
     const config = await configuration('nginx', {
       '0.0.0.0:8883': `${host}:${port}`,
@@ -205,13 +200,15 @@ suite('behind a proxy', { skip: skipWhereMissing(missing), timeout: 2 * suiteMs 
       '10.0.0.3:1883': `${host}:${spare.port}`,
       '10.0.0.1:8080': `${host}:${one.webPort}`,
       '10.0.0.3:8080': `${host}:${spare.webPort}`,
-      '/etc/nginx/broker.crt': file('broker.crt'),
-      '/etc/nginx/broker.key': file('broker.key'),
+      '/etc/nginx/broker.crt': fixture.path('broker.crt'),
+      '/etc/nginx/broker.key': fixture.path('broker.key'),
     });
-    await writeFile(file('nginx.conf'), config);
-    const own = `daemon off; pid ${file('nginx.pid')}; error_log stderr;`;
-    const args = ['-c', file('nginx.conf'), '-e', 'stderr', '-g', own];
+    fixture.write('nginx.conf', config);
+    const own = `daemon off; pid ${fixture.path('nginx.pid')}; error_log stderr;`;
+    const args = ['-c', fixture.path('nginx.conf'), '-e', 'stderr', '-g', own];
     const proxy = new Program('/usr/sbin/nginx', args);
+    // SIGKILL would leave the workers of nginx running.
+    servers.defer(() => proxy.stop('SIGTERM'));
     const overWeb = async (): Promise<void> => {
       const wsOptions = { localAddress: clientHost, ca: certificates.ca };
       const url = `wss://${host}:${webPort}/mqtt`;
@@ -225,26 +222,21 @@ suite('behind a proxy', { skip: skipWhereMissing(missing), timeout: 2 * suiteMs 
       equal(await received, 'hello');
       await client.endAsync();
     };
-    try {
-      await listening(proxy, port);
-      await exchange(secure(port));
-      await overWeb();
-      const clients = await one.clients.take(3);
-      deepEqual(
-        clients.map(({ remoteAddress, remotePort }) => [remoteAddress, remotePort > 0]),
-        [
-          [clientHost, true],
-          [clientHost, true],
-          [clientHost, false],
-        ],
-      );
-      await one.stop();
-      await exchange(secure(port));
-      await overWeb();
-      equal((await spare.clients.take(3))[2].remoteAddress, clientHost);
-    } finally {
-      await proxy.stop('SIGTERM');
-      await Promise.all([one.stop(), spare.stop()]);
-    }
+    await listening(proxy, port);
+    await exchange(secure(port));
+    await overWeb();
+    const clients = await one.clients.take(3);
+    deepEqual(
+      clients.map(({ remoteAddress, remotePort }) => [remoteAddress, remotePort > 0]),
+      [
+        [clientHost, true],
+        [clientHost, true],
+        [clientHost, false],
+      ],
+    );
+    await one.close();
+    await exchange(secure(port));
+    await overWeb();
+    equal((await spare.clients.take(3))[2].remoteAddress, clientHost);
   });
 });

@@ -3,13 +3,13 @@
  * scripts are not run: there are some for Linux with an x64 processor.
  */
 import { execFile } from 'node:child_process';
-import { cp, mkdtemp, rm, writeFile } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { cp, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { after, before, suite, test } from 'node:test';
 import { promisify } from 'node:util';
 import { Broker } from '@godwit/broker';
-import type { ByteStream, Listener } from '@godwit/transport';
+import { Fixture } from '@godwit/testkit/fixture';
+import type { ByteStream } from '@godwit/transport';
 import { listenTcp, listenWebSocket } from '@godwit/transport/node';
 import { assembleClient } from '../../tools/distribution/client-package.ts';
 import { deadlineMs } from '../support/inbox.ts';
@@ -39,31 +39,23 @@ async function missing(): Promise<string | false> {
 }
 
 suite('the client runs on', { skip: skipWhereMissing(await missing()) }, () => {
-  const broker = new Broker();
-  let listeners: Listener[] = [];
+  const fixture = new Fixture({ after });
   let urls: string[] = [];
   let home = '';
 
   before(async () => {
-    home = await mkdtemp(join(tmpdir(), 'godwit-runtimes-'));
+    home = fixture.folder;
     await run('tsc', ['-b', 'packages/client'], { cwd: root });
     await assembleClient(join(home, 'node_modules/@godwit/client'));
     await cp(join(import.meta.dirname, 'runtimes/client.ts'), join(home, 'client.ts'));
     const manifest = { type: 'module', dependencies: { '@godwit/client': '*' } };
     await writeFile(join(home, 'package.json'), JSON.stringify(manifest));
+    const broker = fixture.own(new Broker());
     const accept = (stream: ByteStream): void => broker.accept(stream);
     const place = { host: '127.0.0.1', port: 0 };
-    const [webSocket, tcp] = await Promise.all([
-      listenWebSocket(place, accept),
-      listenTcp(place, accept),
-    ]);
-    listeners = [webSocket, tcp];
+    const webSocket = fixture.own(await listenWebSocket(place, accept));
+    const tcp = fixture.own(await listenTcp(place, accept));
     urls = [`ws://${webSocket.address}/mqtt`, `mqtt://${tcp.address}`];
-  });
-  after(async () => {
-    await Promise.all(listeners.map(listener => listener.close()));
-    await broker.close();
-    await rm(home, { recursive: true });
   });
 
   for (const [name, file, ...args] of [

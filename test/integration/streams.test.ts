@@ -30,8 +30,8 @@ const numbers = (from: number, to: number): string[] =>
   Array.from({ length: to - from }, (_, i) => `${from + i}`);
 
 suite('streams and queues on two homes', threadTest, () => {
-  const site = new Site();
-  const paho = new Paho();
+  const site = new Site({ after });
+  const paho = site.own(new Paho());
   const skip = skipWhereMissing(mosquittoClients.missing || paho.missing);
   let port = 0;
   let writer: MqttClient;
@@ -48,7 +48,6 @@ suite('streams and queues on two homes', threadTest, () => {
     await Promise.all(texts.map(text => writer.publishAsync('site/a', text, { qos: 1 })));
   };
   before(start);
-  after(() => Promise.all([site[Symbol.asyncDispose](), paho[Symbol.asyncDispose]()]));
 
   test('mosquitto_sub and Paho read past and present in every version', { skip }, async () => {
     await write(200);

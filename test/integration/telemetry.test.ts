@@ -5,6 +5,7 @@ import { createBroker } from '@godwit/broker/node';
 import { connect } from '@godwit/client/node';
 import { otel } from '@godwit/client/otel';
 import { traceBroker } from '@godwit/telemetry';
+import { Fixture } from '@godwit/testkit/fixture';
 import { propagation } from '@opentelemetry/api';
 import { W3CTraceContextPropagator } from '@opentelemetry/core';
 import {
@@ -17,7 +18,7 @@ test('a message is one trace from its publisher to its subscriber', async t => {
   const exporter = new InMemorySpanExporter();
   const provider = new BasicTracerProvider({ spanProcessors: [new SimpleSpanProcessor(exporter)] });
   propagation.setGlobalPropagator(new W3CTraceContextPropagator());
-  t.after(() => propagation.disable());
+  new Fixture(t).defer(() => propagation.disable());
   const tracer = provider.getTracer('test');
   await using broker = await createBroker();
   traceBroker(broker, { tracer });

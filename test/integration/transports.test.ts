@@ -4,11 +4,8 @@
  */
 
 import { deepEqual, match, rejects } from 'node:assert/strict';
-import { mkdtemp, rm, writeFile } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import { after, before, suite, test } from 'node:test';
-import { type Config, defaultConfig, type ListenerConfig, Server } from '@godwit/server';
+import type { ListenerConfig, Server } from '@godwit/server';
 import { Program, run } from '@godwit/testkit/program';
 import {
   certificatesMissing,
@@ -20,17 +17,17 @@ import { suiteMs } from '../support/inbox.ts';
 import { skipWhereMissing } from '../support/installed.ts';
 import { mosquittoClients } from '../support/mosquitto-clients.ts';
 import { Paho } from '../support/paho.ts';
+import { Site } from '../support/site.ts';
 
 const host = '127.0.0.1';
 const paho = new Paho();
 
 suite('transports', { skip: await certificatesMissing(), timeout: suiteMs }, () => {
-  let folder = '';
+  const site = new Site({ after });
   let certificates: TestCertificates;
   let server: Server;
 
   before(async () => {
-    folder = await mkdtemp(join(tmpdir(), 'godwit-transports-'));
     certificates = await testCertificates();
     const device = await certificates.sign('device');
     const revoked = await certificates.sign('revoked');
@@ -48,37 +45,28 @@ suite('transports', { skip: await certificatesMissing(), timeout: suiteMs }, () 
       'expired.key': expired.key,
       'ca.crl': await certificates.revoke([revoked]),
     };
-    for (const [name, text] of Object.entries(files)) await writeFile(file(name), text);
-    await writeFile(file('server.ocsp'), ocspResponse);
+    for (const [name, text] of Object.entries(files)) site.write(name, text);
+    site.write('server.ocsp', ocspResponse);
     const common = { host, port: 0, backlog: 16 };
-    const tls = { cert: file('server.crt'), key: file('server.key') };
+    const tls = { cert: site.path('server.crt'), key: site.path('server.key') };
     const listeners: ListenerConfig[] = [
       { ...common, type: 'mqtts', ...tls },
-      { ...common, type: 'mqtts', ...tls, ca: file('ca.crt'), requireClientCert: true },
+      { ...common, type: 'mqtts', ...tls, ca: site.path('ca.crt'), requireClientCert: true },
       { ...common, type: 'ws' },
       { ...common, type: 'wss', ...tls },
-      { ...common, type: 'unix', path: file('a.sock') },
+      { ...common, type: 'unix', path: site.path('a.sock') },
       {
         ...common,
         type: 'mqtts',
         ...tls,
-        ca: file('ca.crt'),
-        crl: [file('ca.crl')],
+        ca: site.path('ca.crt'),
+        crl: [site.path('ca.crl')],
         requireClientCert: true,
-        ocspResponse: file('server.ocsp'),
+        ocspResponse: site.path('server.ocsp'),
       },
     ];
-    const config: Config = { ...defaultConfig, listeners };
-    server = await Server.start(config, { write: () => {} });
+    server = await site.serveConfig({ listeners });
   });
-  after(async () => {
-    await server.close();
-    await rm(folder, { recursive: true });
-  });
-
-  function file(name: string): string {
-    return join(folder, name);
-  }
 
   function portOf(index: number): string {
     return new URL(server.urls[index]).port;
@@ -88,10 +76,10 @@ suite('transports', { skip: await certificatesMissing(), timeout: suiteMs }, () 
     skip: skipWhereMissing(mosquittoClients.missing),
   }, () => {
     const own = (name = 'device'): string[] => {
-      return ['--cert', file(`${name}.crt`), '--key', file(`${name}.key`)];
+      return ['--cert', site.path(`${name}.crt`), '--key', site.path(`${name}.key`)];
     };
     const secure = (index: number): string[] => {
-      return ['-h', 'localhost', '-p', portOf(index), '--cafile', file('ca.crt')];
+      return ['-h', 'localhost', '-p', portOf(index), '--cafile', site.path('ca.crt')];
     };
 
     async function exchange(args: readonly string[]): Promise<void> {
@@ -120,17 +108,21 @@ suite('transports', { skip: await certificatesMissing(), timeout: suiteMs }, () 
       const args = ['-h', host, '-p', portOf(0), '--capath', '/etc/ssl/certs', '-t', 'a', '-n'];
       await rejects(run('mosquitto_pub', args, Buffer.alloc(0)));
     });
-    test('a Unix socket', () => exchange(['--unix', file('a.sock')]));
+    test('a Unix socket', () => exchange(['--unix', site.path('a.sock')]));
   });
 
   test('openssl s_client is told that the certificate has not been revoked', async () => {
-    const at = ['-connect', `localhost:${portOf(5)}`, '-CAfile', file('ca.crt'), '-status'];
-    const device = ['-cert', file('device.crt'), '-key', file('device.key')];
-    const program = new Program('openssl', ['s_client', ...at, ...device, '-verify_return_error']);
+    const at = ['-connect', `localhost:${portOf(5)}`, '-CAfile', site.path('ca.crt'), '-status'];
+    const device = ['-cert', site.path('device.crt'), '-key', site.path('device.key')];
+    await using program = new Program('openssl', [
+      's_client',
+      ...at,
+      ...device,
+      '-verify_return_error',
+    ]);
     await program.line(/OCSP Response Status: successful/);
     await program.line(/Cert Status: good/);
     await program.line(/Verify return code: 0 \(ok\)/);
-    await program.stop('SIGKILL');
   });
 
   suite('MQTT.js', () => {
@@ -154,14 +146,14 @@ suite('transports', { skip: await certificatesMissing(), timeout: suiteMs }, () 
 
   suite('paho', { skip: skipWhereMissing(paho.missing) }, () => {
     async function exchange(transport: string, port: string, ca = ''): Promise<void> {
-      const program = new Program('/usr/bin/python3', ['-c', script, transport, port, ca]);
+      await using program = new Program('/usr/bin/python3', ['-c', script, transport, port, ca]);
       match(await program.line(/./), /^got hello$/);
       await program.finish();
     }
 
     test('WebSocket', () => exchange('websockets', portOf(2)));
-    test('WebSocket over TLS', () => exchange('websockets', portOf(3), file('ca.crt')));
-    test('TLS', () => exchange('tcp', portOf(0), file('ca.crt')));
+    test('WebSocket over TLS', () => exchange('websockets', portOf(3), site.path('ca.crt')));
+    test('TLS', () => exchange('tcp', portOf(0), site.path('ca.crt')));
   });
 });
 

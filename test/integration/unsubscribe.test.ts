@@ -1,6 +1,7 @@
 /** UNSUBSCRIBE from paho and MQTT.js to our broker, in all versions. */
 import { deepEqual, equal } from 'node:assert/strict';
 import { after, before, suite, test } from 'node:test';
+import { Fixture } from '@godwit/testkit/fixture';
 import { freshTopic } from '../support/exchange.ts';
 import { suiteMs } from '../support/inbox.ts';
 import { skipWhereMissing } from '../support/installed.ts';
@@ -11,13 +12,11 @@ import { allVersions, versionNames } from '../support/software.ts';
 
 for (const library of [new Paho(), mqttJs]) {
   suite(library.name, { skip: skipWhereMissing(library.missing), timeout: suiteMs }, () => {
+    const fixture = new Fixture({ after });
     let server: Server;
     before(async () => {
-      server = await startGodwit();
-    });
-    after(async () => {
-      await library[Symbol.asyncDispose]();
-      await server[Symbol.asyncDispose]();
+      server = fixture.own(await startGodwit());
+      fixture.own(library);
     });
 
     for (const version of allVersions) {

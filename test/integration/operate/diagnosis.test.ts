@@ -1,13 +1,13 @@
 import assert from 'node:assert/strict';
-import { once } from 'node:events';
 import { mkdirSync } from 'node:fs';
 import { createServer } from 'node:http';
-import { type AddressInfo, connect } from 'node:net';
+import { connect } from 'node:net';
 import { join } from 'node:path';
 import { json } from 'node:stream/consumers';
 import { test } from 'node:test';
 import { until } from '@godwit/testkit';
 import { certificatesMissing, sharedCertificates } from '@godwit/transport/test-certificates';
+import { listenLocally } from '../../support/listen-locally.ts';
 import { godwit, type Json, Site } from '../../support/site.ts';
 
 const stored = '[storage]\ndataDir = "@/data"\n';
@@ -120,21 +120,21 @@ test('a webhook hears of an expired certificate and of its renewal', {
   skip: await certificatesMissing(),
 }, async () => {
   const posts: Json[] = [];
-  await using webhook = createServer((request, response) => {
+  await using site = new Site();
+  const webhook = createServer((request, response) => {
     void json(request).then((alarm: Json) => {
       if (alarm.name === 'certificate') posts.push(`${alarm.state} ${alarm.severity}`);
       response.end();
     });
-  }).listen(0, '127.0.0.1');
-  await once(webhook, 'listening');
-  await using site = new Site();
+  });
+  const webhookPort = await listenLocally(site, webhook);
   const { sign, server: renewed } = await sharedCertificates();
   const expired = await sign('old', [], -1);
   site.write('cert', expired.cert);
   site.write('key', expired.key);
   await site.start(`type = "mqtts"\ncert = "@/cert"\nkey = "@/key"\n${stored}
     [sys]\nalarms = true
-    [remotes.pager]\nurl = "http://127.0.0.1:${(webhook.address() as AddressInfo).port}"
+    [remotes.pager]\nurl = "http://127.0.0.1:${webhookPort}"
     [[flows]]\nname = "alarms"\nfrom = "$SYS/alarms"\nto = "pager:/"`);
   assert.equal((await site.items('/certificates'))[0].state, 'expired');
   assert.match(

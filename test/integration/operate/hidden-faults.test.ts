@@ -1,9 +1,10 @@
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { once } from 'node:events';
-import { type AddressInfo, createServer, type Socket } from 'node:net';
+import { createServer, type Socket } from 'node:net';
 import { test } from 'node:test';
 import { until } from '@godwit/testkit';
+import { listenLocally } from '../../support/listen-locally.ts';
 import { Site } from '../../support/site.ts';
 
 test('dropped shared and retained messages are in the refusal list', async () => {
@@ -57,9 +58,8 @@ for (const [type, more] of [
 ]) {
   test(`stopping cancels a pending ${type} login`, { timeout: 40_000 }, async () => {
     await using site = new Site();
-    await using silent = createServer().listen(0, '127.0.0.1');
-    await once(silent, 'listening');
-    const url = `${type}://127.0.0.1:${(silent.address() as AddressInfo).port}`;
+    const silent = createServer();
+    const url = `${type}://127.0.0.1:${await listenLocally(site, silent)}`;
     await site.start(
       `[auth]\ntimeoutMs = 60000\n[[authenticators]]\ntype = "${type}"\nurl = "${url}"\n${more}`,
     );

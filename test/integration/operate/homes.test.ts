@@ -1,11 +1,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { until } from '@godwit/testkit';
-import { connectAsync } from 'mqtt';
 import { godwit, type Json, Site } from '../../support/site.ts';
 import { threadTest } from '../../support/threads.ts';
 
-test('ctl and $SYS answer for the homes of all threads', { skip: threadTest.skip }, async t => {
+test('ctl and $SYS answer for the homes of all threads', { skip: threadTest.skip }, async () => {
   await using site = new Site();
   const server = await site.start(
     '[threads]\nhomes = 2\n[sys]\nintervalSeconds = 1\nalarms = true',
@@ -14,15 +13,9 @@ test('ctl and $SYS answer for the homes of all threads', { skip: threadTest.skip
     godwit(['ctl', ...line.split(' '), '--url', server.adminUrl!]);
   const seen = await Promise.all(
     Array.from({ length: 12 }, async (_, number) => {
-      const client = await connectAsync(server.urls[0], {
-        clientId: `device-${number}`,
-        reconnectPeriod: 0,
-      });
-      t.after(() => client.end(true));
+      const client = await site.connect(`device-${number}`, { protocolVersion: 4 });
       const payloads: string[] = [];
-      client
-        .on('error', () => {})
-        .on('message', (_topic, payload) => payloads.push(String(payload)));
+      client.on('message', (_topic, payload) => payloads.push(String(payload)));
       await client.subscribeAsync(['$SYS/broker/clients/connected', '$SYS/alarms']);
       return payloads;
     }),

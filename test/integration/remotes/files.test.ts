@@ -2,13 +2,14 @@
 import assert from 'node:assert/strict';
 import { readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { describe, test } from 'node:test';
+import { after, describe, test } from 'node:test';
+import { Fixture } from '@godwit/testkit/fixture';
 import { folderUnderTest, makeFolder } from '../../support/remotes/folder.ts';
 import { remoteContract } from '../../support/remotes/remote-contract.ts';
 import { openTarget, positionOf, recordOf } from '../../support/remotes/test-remote.ts';
 
 describe('files', () => {
-  const folder = makeFolder();
+  const folder = makeFolder(new Fixture({ after }));
   remoteContract(folderUnderTest, () => folder);
 
   test('every payload is one line of JSON', async () => {

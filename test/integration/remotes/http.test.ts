@@ -4,11 +4,11 @@ import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
 import { kindOf, type PartialWrite } from '@godwit/flows';
 import { eventually } from '@godwit/testkit';
+import { Fixture } from '@godwit/testkit/fixture';
 import { certificatesMissing } from '@godwit/transport/test-certificates';
 import { assertVerifiesTls, makeCertificate } from '../../support/remotes/certificate.ts';
 import { remoteContract } from '../../support/remotes/remote-contract.ts';
 import { startFlow } from '../../support/remotes/running-flow.ts';
-import { scratchFolder } from '../../support/remotes/server-process.ts';
 import { SkippingClock } from '../../support/remotes/skipping-clock.ts';
 import {
   assertOrderByKey,
@@ -28,15 +28,15 @@ const accepted = ({ requests }: Webhook): number[] =>
 const records = (count: number) => range(1, count).map(n => recordOf('/', n));
 
 describe('HTTP', () => {
+  const fixture = new Fixture({ after });
   let shared: Webhook;
   before(async () => {
-    shared = await startWebhook();
+    shared = fixture.own(await startWebhook());
   });
-  after(() => shared.close());
   remoteContract(webhookUnderTest, () => shared);
 
   test('TLS is verified', { skip: noCertificates }, async () => {
-    const certificate = makeCertificate(scratchFolder());
+    const certificate = makeCertificate(fixture.folder);
     await using hook = await startWebhook(certificate);
     await assertVerifiesTls(hook, certificate.cert, '/tls');
   });

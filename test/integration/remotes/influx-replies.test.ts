@@ -7,6 +7,7 @@ import { test } from 'node:test';
 import { startFlow } from '../../support/remotes/running-flow.ts';
 import { range } from '../../support/remotes/test-remote.ts';
 import { startWebhook } from '../../support/remotes/webhook.ts';
+import { startOwned } from '../../support/start-owned.ts';
 
 const version2 = (code: string, message: string): string => JSON.stringify({ code, message });
 const version3 = (message: string): string =>
@@ -23,23 +24,21 @@ const conflict =
   'field type conflict: input field "v" on measurement "m" is type string, already exists as type float';
 
 /** Starts a flow to a service that gives this reply to each request for which `fails` is true. */
-async function startWith(status: number, reply: string, fails: (body: string) => boolean) {
-  const hook = await startWebhook();
-  hook.statusOf = (body, response) => {
-    if (!fails(body)) return 204;
-    response.writeHead(status).end(reply);
-    return 0;
-  };
-  const payload = 'lineProtocol("m", {}, {"v": payload}, uniqueTime)';
-  const flow = await startFlow(hook, '/', { batch: 'lines', payload });
-  await flow.publish(range(0, 19).map(String));
-  const stored = (): string[] =>
-    hook.requests.flatMap(each => (each.status === 204 ? each.body.match(/(?<=v=)\d+/g)! : []));
-  const close = async (): Promise<void> => {
-    await flow[Symbol.asyncDispose]();
-    await hook.close();
-  };
-  return { flow, stored, [Symbol.asyncDispose]: close };
+function startWith(status: number, reply: string, fails: (body: string) => boolean) {
+  return startOwned(async fixture => {
+    const hook = fixture.own(await startWebhook());
+    hook.statusOf = (body, response) => {
+      if (!fails(body)) return 204;
+      response.writeHead(status).end(reply);
+      return 0;
+    };
+    const payload = 'lineProtocol("m", {}, {"v": payload}, uniqueTime)';
+    const flow = fixture.own(await startFlow(hook, '/', { batch: 'lines', payload }));
+    await flow.publish(range(0, 19).map(String));
+    const stored = (): string[] =>
+      hook.requests.flatMap(each => (each.status === 204 ? each.body.match(/(?<=v=)\d+/g)! : []));
+    return { flow, stored };
+  });
 }
 
 for (const [title, status, reply] of [

@@ -1,13 +1,14 @@
 /** Another MQTT broker as a target and a source, against the real Mosquitto. */
 import assert from 'node:assert/strict';
-import { once } from 'node:events';
-import { type AddressInfo, createServer } from 'node:net';
+import { createServer } from 'node:net';
 import { after, before, describe, test } from 'node:test';
 import { eventually } from '@godwit/testkit';
+import { Fixture } from '@godwit/testkit/fixture';
 import { mosquittoMissing } from '@godwit/testkit/mosquitto';
 import { certificatesMissing } from '@godwit/transport/test-certificates';
 import { generate, parser } from 'mqtt-packet';
 import { skipWhereMissing } from '../../support/installed.ts';
+import { listenLocally } from '../../support/listen-locally.ts';
 import { assertVerifiesTls } from '../../support/remotes/certificate.ts';
 import {
   type Mosquitto,
@@ -30,11 +31,11 @@ const skip = skipWhereMissing(mosquittoMissing) || (await certificatesMissing())
 
 for (const version of ['5', '3.1.1'] as const) {
   describe(`Mosquitto with MQTT ${version}`, { skip }, () => {
+    const fixture = new Fixture({ after });
     let cloud: Mosquitto;
     before(async () => {
-      cloud = await startMosquitto(version);
+      cloud = fixture.own(await startMosquitto(version));
     });
-    after(() => cloud.close());
     remoteContract(mosquittoUnderTest(version), () => cloud);
 
     test('a changed filter is unsubscribed, and removing the source ends its session', async () => {
@@ -162,7 +163,8 @@ for (const refusal of ['0x97', 'hanging up'] as const) {
   test(`a broker that throttles by ${refusal} gets every message once`, async () => {
     const arrived: number[] = [];
     let isBusy = true;
-    await using server = createServer(socket => {
+    await using fixture = new Fixture();
+    const server = createServer(socket => {
       const options = { protocolVersion: 5 };
       const packets = parser(options).on('packet', packet => {
         if (packet.cmd === 'connect')
@@ -181,11 +183,8 @@ for (const refusal of ['0x97', 'hanging up'] as const) {
       });
       socket.on('error', () => {}).on('data', bytes => packets.parse(bytes as Buffer));
     });
-    await once(server.listen(0, '127.0.0.1'), 'listening');
-    await using flow = await startFlow(
-      { url: `mqtt://127.0.0.1:${(server.address() as AddressInfo).port}` },
-      '{topic}',
-    );
+    const port = await listenLocally(fixture, server);
+    await using flow = await startFlow({ url: `mqtt://127.0.0.1:${port}` }, '{topic}');
     await flow.publish(range(0, 39).map(String));
     await flow.until(({ state }) => state === 'waiting');
     assert.equal(flow.status().waitingMessages, 30);
@@ -200,9 +199,8 @@ for (const refusal of ['0x97', 'hanging up'] as const) {
 
 test('of two flows with one exact identifier, the source works and the target keeps its messages', {
   skip,
-}, async t => {
-  const cloud = await startMosquitto('5');
-  t.after(() => cloud.close());
+}, async () => {
+  await using cloud = await startMosquitto('5');
   await using up = await startFlow(cloud, 'up/{topic}');
   const flows = [
     { name: 'f', from: 'site/#', to: 'r:up/{topic}' },

@@ -2,12 +2,12 @@
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
 import { kindOf } from '@godwit/flows';
+import { Fixture } from '@godwit/testkit/fixture';
 import { certificatesMissing } from '@godwit/transport/test-certificates';
 import { isInstalled, skipWhereMissing } from '../../support/installed.ts';
 import { assertVerifiesTls, makeCertificate } from '../../support/remotes/certificate.ts';
 import { type Nats, natsUnderTest, startNats } from '../../support/remotes/nats.ts';
 import { remoteContract } from '../../support/remotes/remote-contract.ts';
-import { scratchFolder } from '../../support/remotes/server-process.ts';
 import {
   openSource,
   openTarget,
@@ -21,17 +21,16 @@ const skip =
   skipWhereMissing(!isPresent && 'nats-server is not installed') || (await certificatesMissing());
 
 describe('NATS', { skip }, () => {
+  const fixture = new Fixture({ after });
   let nats: Nats;
   before(async () => {
-    nats = await startNats();
+    nats = fixture.own(await startNats());
   });
-  after(() => nats.close());
   remoteContract(natsUnderTest, () => nats);
 
-  test('TLS is verified', async t => {
-    const certificate = makeCertificate(scratchFolder());
-    const secure = await startNats(certificate);
-    t.after(() => secure.close());
+  test('TLS is verified', async () => {
+    const certificate = makeCertificate(fixture.folder);
+    await using secure = await startNats(certificate);
     await secure.addStream('tls');
     await assertVerifiesTls({ ...secure, url: `${secure.url}?tls=true` }, certificate.cert, 'tls');
     await assert.rejects(openTarget({ ...nats, url: `${nats.url}?tls=true` }, 'tls'), /tls/);

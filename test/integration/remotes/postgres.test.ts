@@ -3,6 +3,7 @@
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
 import { eventually } from '@godwit/testkit';
+import { Fixture } from '@godwit/testkit/fixture';
 import { certificatesMissing } from '@godwit/transport/test-certificates';
 import { skipWhereMissing } from '../../support/installed.ts';
 import { assertVerifiesTls } from '../../support/remotes/certificate.ts';
@@ -21,11 +22,11 @@ const rows = (...payloads: string[]) => payloads.map((payload, n) => recordOf(''
 const skip = skipWhereMissing(postgresMissing) || (await certificatesMissing());
 
 describe('PostgreSQL', { skip }, () => {
+  const fixture = new Fixture({ after });
   let db: Postgres;
   before(async () => {
-    db = await startPostgres();
+    db = fixture.own(await startPostgres());
   });
-  after(() => db.close());
   remoteContract(postgresUnderTest, () => db);
   tableContract(() => db, {
     serial: 'int generated always as identity',
@@ -48,7 +49,7 @@ describe('PostgreSQL', { skip }, () => {
     );
   });
 
-  test('`prefer` uses TLS if the server has it, and connects without if not', async t => {
+  test('`prefer` uses TLS if the server has it, and connects without if not', async () => {
     const { place } = await db.target('preferred');
     const usesTls = async (): Promise<string[]> => {
       await using _target = await openTarget({ ...db, url: `${db.url}?sslmode=prefer` }, place);
@@ -57,8 +58,7 @@ describe('PostgreSQL', { skip }, () => {
       );
     };
     assert.deepEqual(await usesTls(), ['t']);
-    const plain = await startPostgres('off');
-    t.after(plain.close);
+    await using plain = await startPostgres('off');
     await plain.target(place);
     await (await openTarget({ ...plain, url: `${plain.url}?sslmode=prefer` }, place)).close();
     await assert.rejects(
@@ -197,9 +197,8 @@ describe('PostgreSQL', { skip }, () => {
     assert.deepEqual(await db.sql('select count(*) from large'), ['2']);
   });
 
-  test('when the primary becomes read-only, the next server is used', async t => {
-    const first = await startPostgres();
-    t.after(() => first.close());
+  test('when the primary becomes read-only, the next server is used', async () => {
+    await using first = await startPostgres();
     await first.target('moved');
     const { stored } = await db.target('moved');
     const both = { ...db, url: `${first.url} ${db.url}` };

@@ -3,6 +3,7 @@
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
 import { eventually } from '@godwit/testkit';
+import { Fixture } from '@godwit/testkit/fixture';
 import { certificatesMissing } from '@godwit/transport/test-certificates';
 import { isInstalled, skipWhereMissing } from '../../support/installed.ts';
 import { assertVerifiesTls } from '../../support/remotes/certificate.ts';
@@ -27,11 +28,11 @@ const skip =
   (await certificatesMissing());
 
 describe('Redis', { skip }, () => {
+  const fixture = new Fixture({ after });
   let redis: Redis;
   before(async () => {
-    redis = await startRedis();
+    redis = fixture.own(await startRedis());
   });
-  after(() => redis.close());
   remoteContract(redisUnderTest, () => redis);
 
   test('TLS is verified', () =>
@@ -109,15 +110,14 @@ describe('Redis', { skip }, () => {
     assert.equal((await source.take(10_000))[0].topic, 'command/a');
   });
 
-  test('a flow follows the failover of a sentinel, with or without a password of its own', async t => {
-    const [first, second] = await Promise.all([startRedis(), startRedis()]);
-    t.after(() => Promise.all([first.close(), second.close()]));
+  test('a flow follows the failover of a sentinel, with or without a password of its own', async () => {
+    await using first = await startRedis();
+    await using second = await startRedis();
     await first.cli('CONFIG', 'SET', 'repl-diskless-sync-delay', '0');
     await second.cli('CONFIG', 'SET', 'masterauth', redis.password);
     await second.cli('REPLICAOF', '127.0.0.1', `${first.port}`);
     await eventually(async () => assert.equal((await second.cli('ROLE'))[3], 'connected'));
-    const sentinel = await startSentinel(first.port);
-    t.after(sentinel.close);
+    await using sentinel = await startSentinel(first.port);
     const url = `redis://127.0.0.1:${sentinel.port}?sentinel=`;
     await assert.rejects(openTarget({ ...redis, url: `${url}other` }, 'stream/a'), {
       kind: 'failed',
@@ -136,9 +136,8 @@ describe('Redis', { skip }, () => {
     assert.equal(await second.cli('XLEN', 'followed'), 2);
   });
 
-  test('when the primary becomes read-only, the next server is used', async t => {
-    const first = await startRedis();
-    t.after(() => first.close());
+  test('when the primary becomes read-only, the next server is used', async () => {
+    await using first = await startRedis();
     const both = { ...redis, url: `${first.url} ${redis.url}` };
     await using target = await openTarget(both, 'hash/moved');
     await first.cli('REPLICAOF', '127.0.0.1', `${redis.port}`);
