@@ -122,7 +122,7 @@ if (process.argv[2] === 'isolated') {
   try {
     await run(site);
   } finally {
-    await site.remove();
+    await site.close();
   }
   process.exit();
 }

@@ -110,7 +110,7 @@ async function soakCluster(): Promise<Usage[]> {
     console.log(site.logs());
     throw error;
   } finally {
-    await site.remove();
+    await site.close();
   }
 }
 

@@ -6,14 +6,14 @@ import { after, before, suite, test } from 'node:test';
 import type * as MqttJs from '@godwit/client/mqttjs';
 import type * as Native from '@godwit/client/node';
 import { until } from '@godwit/testkit';
+import { Fixture } from '@godwit/testkit/fixture';
 import { packArchives } from '../../../tools/distribution/archives.ts';
 import { version } from '../../../tools/distribution/workspace.ts';
-import { scratchFolder } from '../../support/remotes/server-process.ts';
 import type { Server } from '../../support/server.ts';
 import { Shell } from '../install/shell.ts';
 import { otherServers } from './other-servers.ts';
 
-const shell = new Shell(scratchFolder());
+const shell = new Shell(new Fixture({ after }).folder);
 await packArchives(shell.folder, ['@godwit/client']);
 shell.write('package.json', {});
 await shell.run('npm', 'install', '--offline', `./godwit-client-${version}.tgz`);
@@ -44,13 +44,13 @@ async function watched(url: string, options: MqttJs.IClientOptions) {
 
 for (const { name, versions, qosMax = 2, start } of otherServers) {
   suite(name, { timeout: 600_000 }, () => {
+    const fixture = new Fixture({ after });
     let server: Server;
     let url = '';
     before(async () => {
-      server = await start();
+      server = fixture.own(await start());
       url = `mqtt://127.0.0.1:${server.port}`;
     });
-    after(() => server[Symbol.asyncDispose]());
 
     for (const protocolVersion of versions) {
       for (const qos of ([0, 1, 2] as const).filter(each => each <= qosMax)) {

@@ -3,13 +3,9 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { startMosquitto } from '@godwit/testkit/mosquitto';
 import { debianProgram, mavenClassPath } from '../../support/install.ts';
-import {
-  accepts,
-  ServerProcess,
-  scratchFolder,
-  stablePort,
-} from '../../support/remotes/server-process.ts';
+import { accepts, ServerProcess, stablePort } from '../../support/remotes/server-process.ts';
 import { type Server, startAedes } from '../../support/server.ts';
+import { startOwned } from '../../support/start-owned.ts';
 
 export interface OtherServer {
   readonly name: string;
@@ -29,17 +25,19 @@ export const otherServers: readonly OtherServer[] = [
 ];
 
 /** Runs `command` in a new folder that holds `files`, until `port` accepts connections. */
-async function serve(
+function serve(
   port: number,
   command: readonly string[],
   files: Readonly<Record<string, string>>,
   env?: NodeJS.ProcessEnv,
 ): Promise<Server> {
-  const cwd = scratchFolder();
-  for (const [name, text] of Object.entries(files)) writeFileSync(join(cwd, name), text);
-  const options = { cwd, env: { HOME: cwd, ...env }, isGroup: true };
-  const server = await new ServerProcess(command, () => accepts(port), options).start();
-  return { port, [Symbol.asyncDispose]: async () => void (await server.kill()) };
+  return startOwned(async fixture => {
+    const cwd = fixture.folder;
+    for (const [name, text] of Object.entries(files)) writeFileSync(join(cwd, name), text);
+    const options = { cwd, env: { HOME: cwd, ...env }, isGroup: true };
+    await new ServerProcess(fixture, command, () => accepts(port), options).start();
+    return { port };
+  });
 }
 
 async function startNats(): Promise<Server> {
@@ -98,39 +96,35 @@ async function startHiveMq(): Promise<Server> {
 async function startRabbitMq(): Promise<Server> {
   debianProgram('rabbitmq-server');
   const [port, mapperPort, nodePort] = [await stablePort(), await stablePort(), await stablePort()];
-  // Erlang would otherwise start a port mapper that outlives the test.
-  const mapper = await serve(
-    mapperPort,
-    ['epmd', '-address', '127.0.0.1', '-port', `${mapperPort}`],
-    {},
-  );
-  const folder = scratchFolder();
-  writeFileSync(join(folder, 'plugins'), '[rabbitmq_mqtt].');
-  writeFileSync(
-    join(folder, 'rabbitmq.conf'),
-    `listeners.tcp = none\nmqtt.listeners.tcp.1 = 127.0.0.1:${port}\n`,
-  );
-  const server = await serve(
-    port,
-    ['/usr/lib/rabbitmq/bin/rabbitmq-server'],
-    {},
-    {
-      ERL_EPMD_PORT: `${mapperPort}`,
-      RABBITMQ_NODENAME: 'test@localhost',
-      RABBITMQ_DIST_PORT: `${nodePort}`,
-      RABBITMQ_SERVER_ADDITIONAL_ERL_ARGS:
-        '-start_epmd false -kernel inet_dist_use_interface {127,0,0,1}',
-      RABBITMQ_CONFIG_FILE: join(folder, 'rabbitmq.conf'),
-      RABBITMQ_ENABLED_PLUGINS_FILE: join(folder, 'plugins'),
-      RABBITMQ_MNESIA_BASE: join(folder, 'data'),
-      RABBITMQ_LOG_BASE: join(folder, 'log'),
-    },
-  );
-  return {
-    port,
-    async [Symbol.asyncDispose]() {
-      await server[Symbol.asyncDispose]();
-      await mapper[Symbol.asyncDispose]();
-    },
-  };
+  return startOwned(async fixture => {
+    // Erlang would otherwise start a port mapper that outlives the test.
+    fixture.own(
+      await serve(mapperPort, ['epmd', '-address', '127.0.0.1', '-port', `${mapperPort}`], {}),
+    );
+    const { folder } = fixture;
+    writeFileSync(join(folder, 'plugins'), '[rabbitmq_mqtt].');
+    writeFileSync(
+      join(folder, 'rabbitmq.conf'),
+      `listeners.tcp = none\nmqtt.listeners.tcp.1 = 127.0.0.1:${port}\n`,
+    );
+    fixture.own(
+      await serve(
+        port,
+        ['/usr/lib/rabbitmq/bin/rabbitmq-server'],
+        {},
+        {
+          ERL_EPMD_PORT: `${mapperPort}`,
+          RABBITMQ_NODENAME: 'test@localhost',
+          RABBITMQ_DIST_PORT: `${nodePort}`,
+          RABBITMQ_SERVER_ADDITIONAL_ERL_ARGS:
+            '-start_epmd false -kernel inet_dist_use_interface {127,0,0,1}',
+          RABBITMQ_CONFIG_FILE: join(folder, 'rabbitmq.conf'),
+          RABBITMQ_ENABLED_PLUGINS_FILE: join(folder, 'plugins'),
+          RABBITMQ_MNESIA_BASE: join(folder, 'data'),
+          RABBITMQ_LOG_BASE: join(folder, 'log'),
+        },
+      ),
+    );
+    return { port };
+  });
 }

@@ -36,8 +36,7 @@ const consumer = `
 const options = { skip: skipWhereMissing(mosquittoMissing), timeout: suiteMs };
 
 test(`a consumer that restarts ${restarts} times loses no message`, options, async t => {
-  const mosquitto = await startMosquitto({ settings: ['max_queued_messages 0'] });
-  t.after(() => mosquitto.stop());
+  await using mosquitto = await startMosquitto({ settings: ['max_queued_messages 0'] });
   const url = `mqtt://127.0.0.1:${mosquitto.port}`;
   await using client = await connect(url);
   const ledger = new Map<string, number>();

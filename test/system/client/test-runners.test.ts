@@ -1,8 +1,8 @@
 /** The packed client, broker and test kit in people's own tests, and the client as an alias of `mqtt`. */
 import { deepEqual, equal, match } from 'node:assert/strict';
-import { mkdtempSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, before, suite, test } from 'node:test';
+import { Fixture } from '@godwit/testkit/fixture';
 import { packArchives } from '../../../tools/distribution/archives.ts';
 import { version } from '../../../tools/distribution/workspace.ts';
 import { npmPackages } from '../install/npm-packages.ts';
@@ -11,7 +11,7 @@ import { root, Shell } from '../install/shell.ts';
 const tools = npmPackages('jest@30.5.2', 'vitest@5.1.2', 'typescript@5.9.3', '@types/node@24.19.2');
 const tool = (name: string, home: string = tools): string => join(home, 'node_modules/.bin', name);
 // The projects lie below the tools, so that they find them as they would their own dependencies.
-const folder = mkdtempSync(join(tools, 'projects-'));
+const { folder } = new Fixture({ after }, tools);
 const archive = (name: string): string => `file:../${name}-${version}.tgz`;
 
 async function project(name: string, manifest: object): Promise<Shell> {
@@ -88,7 +88,6 @@ suite('in installed projects', { timeout: 900_000 }, () => {
     const dependencies = { godwit: archive('godwit'), '@godwit/client': archive('godwit-client') };
     both = await project('both', { dependencies });
   });
-  after(() => rmSync(folder, { recursive: true }));
 
   test('Jest needs no flags', async () => {
     const lines = Object.entries(imported).map(

@@ -8,14 +8,14 @@
  */
 
 import { deepEqual, equal } from 'node:assert/strict';
-import { execFileSync, spawn, spawnSync } from 'node:child_process';
+import { execFileSync, spawnSync } from 'node:child_process';
 import { EventEmitter, on } from 'node:events';
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { after, type TestContext, test } from 'node:test';
-import { defaultConfig, Server } from '@godwit/server';
+import { defaultConfig, type Server } from '@godwit/server';
+import { Fixture } from '@godwit/testkit/fixture';
 import { sharedCertificates } from '@godwit/transport/test-certificates';
 import { connectAsync } from 'mqtt';
 import { suiteMs } from '../../support/inbox.ts';
@@ -25,10 +25,10 @@ import {
   debianProgram,
   mavenClassPath,
 } from '../../support/install.ts';
+import { Site } from '../../support/site.ts';
 
 const here = import.meta.dirname;
-const folder = mkdtempSync(join(tmpdir(), 'godwit-clients-'));
-after(() => rmSync(folder, { recursive: true }));
+const { folder } = new Fixture({ after });
 const { ca, server: certificate } = await sharedCertificates();
 const [caFile, cert, key] = [ca, certificate.cert, certificate.key].map((pem, i) => {
   const file = join(folder, `${i}.pem`);
@@ -63,22 +63,18 @@ function java(): string[] {
   return ['java', '-XX:TieredStopAtLevel=1', '-cp', classPath, join(here, 'hivemq-client.java')];
 }
 
-function startServer(type: 'mqtt' | 'mqtts', port: number, dataDir: string): Promise<Server> {
+function startServer(site: Site, type: 'mqtt' | 'mqtts', port: number): Promise<Server> {
   const listener = {
     ...defaultConfig.listeners[0],
     type,
     port,
     ...(type === 'mqtts' && { cert, key }),
   };
-  return Server.start(
-    {
-      ...defaultConfig,
-      listeners: [listener],
-      storage: { ...defaultConfig.storage, dataDir },
-      log: { level: 'error', format: 'json' },
-    },
-    process.stderr,
-  );
+  return site.serveConfig({
+    listeners: [listener],
+    storage: { ...defaultConfig.storage, dataDir: site.dataDir },
+    log: { level: 'error', format: 'json' },
+  });
 }
 
 async function exercise(
@@ -87,20 +83,14 @@ async function exercise(
   [command, ...args]: string[],
   isOrdered: boolean,
 ): Promise<void> {
-  const dataDir = mkdtempSync(join(folder, 'data-'));
-  let server = await startServer(type, 0, dataDir);
-  const [url] = server.urls;
+  const site = new Site(t);
+  site.defer(() => process.stderr.write(site.log));
+  const [url] = (await startServer(site, type, 0)).urls;
   // A stored session makes every acknowledgement wait for the disk.
   const collector = await connectAsync(url, { ca, clientId: 'collector', clean: false });
-  const program = spawn(command, [...args, url], {
-    env: { ...process.env, SSL_CERT_FILE: caFile },
-    stdio: ['pipe', 'pipe', 'inherit'],
-  });
-  t.after(async () => {
-    program.kill('SIGKILL');
-    await collector.endAsync(true);
-    await server.close();
-  });
+  site.defer(() => collector.endAsync(true));
+  const program = site.spawn(command, [...args, url], { env: { SSL_CERT_FILE: caFile } }).process;
+  program.stderr.pipe(process.stderr);
   const lines = createInterface({ input: program.stdout })[Symbol.asyncIterator]();
   const says = async (line: string): Promise<void> => equal((await lines.next()).value, line);
   const arrivals = new EventEmitter();
@@ -121,11 +111,10 @@ async function exercise(
   await collector.subscribeAsync('up', { qos: 2 });
   await says('ready');
   for (const qos of [0, 1, 2] as const) await exchange(qos, type === 'mqtt' ? 10_000 : 100);
-  equal(server.broker.metrics.connectionsAccepted, 2);
-  equal(server.broker.metrics.protocolErrors, 0);
+  equal(site.server.broker.metrics.connectionsAccepted, 2);
+  equal(site.server.broker.metrics.protocolErrors, 0);
   if (type === 'mqtt') {
-    await server.close();
-    server = await startServer(type, Number(new URL(url).port), dataDir);
+    await startServer(site, type, Number(new URL(url).port));
     await says('ready');
     await exchange(1, 10);
   }

@@ -2,11 +2,12 @@
 import { equal, match, notEqual, ok, rejects } from 'node:assert/strict';
 import { execFile } from 'node:child_process';
 import { X509Certificate } from 'node:crypto';
-import { mkdirSync, mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { promisify } from 'node:util';
+import { Fixture } from '@godwit/testkit/fixture';
 import { freePort } from '@godwit/testkit/free-port';
 import { launcher, Service } from './machine.ts';
 import { natsProgram } from './nats-program.ts';
@@ -17,7 +18,8 @@ const skip = process.platform !== 'linux' && 'only Linux has all of 127.0.0.0/8'
 test('a joined machine has its own certificate for clients, and renews it', { skip }, async t => {
   // A cluster refuses a temporary folder.
   mkdirSync(join(homedir(), '.cache'), { recursive: true });
-  const folder = mkdtempSync(join(homedir(), '.cache', 'godwit-certificates-'));
+  const fixture = new Fixture(t, join(homedir(), '.cache'));
+  const { folder } = fixture;
   const environment = { NATS_SERVER: natsProgram(), GODWIT__ADMIN__PORT: '0' };
   const first = new Service([
     process.execPath,
@@ -27,10 +29,7 @@ test('a joined machine has its own certificate for clients, and renews it', { sk
     join(folder, 'a/godwit.toml'),
   ]);
   first.environment = environment;
-  t.after(async () => {
-    await first.stop('SIGTERM');
-    rmSync(folder, { recursive: true });
-  });
+  fixture.defer(() => first.stop('SIGTERM'));
   const godwit = async (line: string, more = {}): Promise<string> => {
     const options = { cwd: folder, env: { ...process.env, ...environment, ...more } };
     return (await promisify(execFile)(process.execPath, [launcher, ...line.split(' ')], options))

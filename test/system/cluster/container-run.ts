@@ -175,5 +175,5 @@ try {
   console.log(error, `\n${site.logs()}`);
   process.exitCode = 1;
 }
-await site.remove();
+await site.close();
 process.exit();

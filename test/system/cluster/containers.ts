@@ -1,18 +1,11 @@
 /** The cluster of the chart and of the Compose file: read by the real tools, then run as processes. */
 
 import { deepEqual, equal, rejects } from 'node:assert/strict';
-import {
-  mkdtempSync,
-  readdirSync,
-  readFileSync,
-  rmSync,
-  symlinkSync,
-  writeFileSync,
-} from 'node:fs';
-import { tmpdir } from 'node:os';
+import { readdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { suite, test } from 'node:test';
 import { eventually } from '@godwit/testkit';
+import { Fixture } from '@godwit/testkit/fixture';
 import { chartFolder } from '../../../tools/distribution/chart.ts';
 import { condaPrograms, debianProgram } from '../../support/install.ts';
 import { startControlPlane } from '../install/control-plane.ts';
@@ -64,8 +57,8 @@ function filesIn(
 
 /** @param hasOwnServers the nodes run their log servers, as the manual has it */
 async function installChart(hasOwnServers: boolean): Promise<Deployment> {
-  await using cleanup = new AsyncDisposableStack();
-  const shell = await startControlPlane(cleanup);
+  await using fixture = new Fixture();
+  const shell = await startControlPlane(fixture);
   const get = async (what: string) => JSON.parse(await shell.run('kubectl', 'get', what, '-ojson'));
   const set = (value: string) =>
     shell.run('helm', 'upgrade', 'plant', chartFolder, '--reuse-values', '--set', value);
@@ -164,8 +157,8 @@ suite('a cluster in containers', { concurrency: 2, skip, timeout: 900_000 }, () 
     test(`from ${name} starts, and keeps its data at new addresses`, async t => {
       debianProgram('dnsmasq', 'dnsmasq-base');
       debianProgram('wget');
-      const folder = mkdtempSync(join(tmpdir(), 'godwit-containers-'));
-      t.after(() => rmSync(folder, { recursive: true }));
+      const fixture = new Fixture(t);
+      const { folder } = fixture;
       const file = join(folder, 'deployment.json');
       writeFileSync(file, JSON.stringify(await deploy()));
       const output: string[] = [];
@@ -178,7 +171,5 @@ suite('a cluster in containers', { concurrency: 2, skip, timeout: 900_000 }, () 
 const needsRoot = skip || (process.getuid?.() !== 0 && 'overlays need root');
 
 test("the package's service founds, leaves and joins a cluster", { skip: needsRoot }, async t => {
-  const folder = mkdtempSync(join(tmpdir(), 'godwit-service-'));
-  t.after(() => rmSync(folder, { recursive: true }));
-  await runService(folder);
+  await runService(new Fixture(t).folder);
 });

@@ -1,7 +1,6 @@
 /** Empty machines with host names, on which the commands of the manual run as it prints them. */
 import { equal, ok } from 'node:assert/strict';
 import { existsSync, readFileSync } from 'node:fs';
-import { dirname } from 'node:path';
 import type { ClusterStatus } from '@godwit/admin';
 import { launcher, Machine, type Service } from './machine.ts';
 import { type Site, until } from './site.ts';
@@ -15,19 +14,20 @@ export class Fleet {
   members: Machine[] = [];
   /** The `godwit.js` that the next commands run. */
   program: string = launcher;
-  readonly #folder: string;
+  readonly #site: Site;
   readonly #all: Machine[] = [];
   #lastNumber = 20;
 
   constructor(site: Site) {
     ok(!existsSync('/etc/godwit'), 'the commands would change /etc/godwit of this machine');
-    this.#folder = dirname(site.machines[0].folder);
+    this.#site = site;
   }
 
   /** Makes a machine with one address and an empty folder. */
   async add(name: string): Promise<Machine> {
     this.#lastNumber += 1;
-    const machine = await Machine.create(name, this.#lastNumber, this.#folder);
+    const machine = await Machine.create(name, this.#lastNumber, this.#site);
+    this.#site.defer(() => this.#shutDown(machine));
     machine.ip('addr flush dev eth0');
     machine.ip(`addr add ${machine.host}/24 dev eth0`);
     this.#all.push(machine);
@@ -69,6 +69,18 @@ export class Fleet {
   /** The process of the machine's log server. */
   serverPid({ node }: Machine): number {
     return Number([...node.output.matchAll(/starting the log server.*?pid\W+(\d+)/g)].at(-1)![1]);
+  }
+
+  /** Kills a machine's node, and waits for its log server, which writes files while it stops. */
+  async #shutDown(machine: Machine): Promise<void> {
+    await machine.node.stop();
+    if (!machine.node.output.includes('starting the log server')) return;
+    const status = `/proc/${this.serverPid(machine)}/status`;
+    // An ended orphan stays a zombie (Z) in the trial's namespace. A frozen server (T) cannot write.
+    await until(
+      'the log server has ended',
+      () => !existsSync(status) || /^State:\s+[ZT]/m.test(readFileSync(status, 'utf8')),
+    );
   }
 
   /** Ends both processes of a machine at once, as a power cut does. */

@@ -5,6 +5,7 @@ import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import type { ClusterStatus } from '@godwit/admin';
+import type { Fixture } from '@godwit/testkit/fixture';
 
 export const launcher: string = fileURLToPath(
   new URL('../../../packages/cli/bin/godwit.js', import.meta.url),
@@ -73,10 +74,11 @@ export class Machine {
   readonly #enter: readonly string[];
 
   /** Makes the namespace and plugs it into the bridge `hub`. */
-  static async create(name: string, number: number, folder: string): Promise<Machine> {
-    const holder = spawn('unshare', ['--net', 'sh', '-c', 'echo; exec cat']);
+  static async create(name: string, number: number, fixture: Fixture): Promise<Machine> {
+    const args = ['--net', 'sh', '-c', 'echo; exec cat'];
+    const holder = fixture.spawn('unshare', args, { lifeMs: 0 }).process;
     await once(holder.stdout, 'data');
-    const machine = new Machine(name, number, join(folder, name), holder.pid!);
+    const machine = new Machine(name, number, fixture.path(name), holder.pid!);
     ip(`link add cable-${name} type veth peer name eth0 netns ${holder.pid}`);
     ip(`link set cable-${name} master hub up`);
     machine.ip('link set lo up');

@@ -4,12 +4,13 @@
  */
 
 import { equal, ok } from 'node:assert/strict';
-import { copyFileSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { copyFileSync, mkdirSync, writeFileSync } from 'node:fs';
 import { homedir, networkInterfaces } from 'node:os';
 import { join } from 'node:path';
 import { loadConfig } from '@godwit/server';
 import { logServerConfig } from '@godwit/server/cluster';
 import { until as poll } from '@godwit/testkit';
+import { Fixture } from '@godwit/testkit/fixture';
 import { type TestCertificates, testCertificates } from '@godwit/transport/test-certificates';
 import { connectAsync, type IClientOptions, type MqttClient } from 'mqtt';
 import { ip, Machine, token } from './machine.ts';
@@ -36,25 +37,28 @@ export async function clientOf(
   return client.on('error', () => {});
 }
 
-export class Site {
-  readonly machines: readonly Machine[];
+export class Site extends Fixture {
+  machines: readonly Machine[] = [];
   readonly authority: TestCertificates;
-  readonly #folder: string;
 
   /** Makes the machines and their files, and starts nothing. */
   static async create(): Promise<Site> {
     equal(Object.keys(networkInterfaces()).length, 0, 'a site needs an empty network namespace');
     mkdirSync(join(homedir(), '.cache'), { recursive: true });
-    const folder = mkdtempSync(join(homedir(), '.cache', 'godwit-site-'));
+    return new Site(await testCertificates()).setUp(site => site.#build());
+  }
+
+  async #build(): Promise<void> {
     ip('link set lo up');
     ip('link add hub address 02:00:00:00:00:01 up type bridge');
     ip('addr add 192.0.2.254/24 dev hub');
     const machines = await Promise.all(
-      ['a', 'b', 'c'].map((name, at) => Machine.create(name, at + 1, folder)),
+      ['a', 'b', 'c'].map((name, at) => Machine.create(name, at + 1, this)),
     );
-    const site = new Site(folder, machines, await testCertificates());
+    this.machines = machines;
+    this.defer(() => this.powerOff());
     for (const machine of machines) {
-      await site.certify(machine);
+      await this.certify(machine);
       writeFileSync(machine.path('token'), token);
       writeFileSync(machine.path('godwit.toml'), nodeConfig(machine, machines));
       const { cluster } = await loadConfig({ file: machine.path('godwit.toml') });
@@ -65,12 +69,11 @@ export class Site {
       );
       writeFileSync(machine.path('nats.conf'), text);
     }
-    return site;
   }
 
-  private constructor(folder: string, machines: readonly Machine[], authority: TestCertificates) {
-    this.#folder = folder;
-    this.machines = machines;
+  private constructor(authority: TestCertificates) {
+    // A cluster refuses a temporary folder.
+    super(undefined, join(homedir(), '.cache'));
     this.authority = authority;
   }
 
@@ -90,7 +93,8 @@ export class Site {
   /** Makes a machine without a log server, configured like the first. It is not in `machines`. */
   async extraMachine(name: 'd' | 'e'): Promise<Machine> {
     const [a] = this.machines;
-    const extra = await Machine.create(name, name === 'd' ? 4 : 5, this.#folder);
+    const extra = await Machine.create(name, name === 'd' ? 4 : 5, this);
+    this.defer(() => extra.node.stop());
     await this.certify(extra);
     for (const file of ['token', 'godwit.toml']) copyFileSync(a.path(file), extra.path(file));
     extra.edit('godwit.toml', /\/a\/(?=[\w.]+")/g, `/${name}/`);
@@ -179,11 +183,6 @@ export class Site {
   /** Kills every process. */
   async powerOff(): Promise<void> {
     await Promise.all(this.machines.flatMap(({ node, server }) => [node.stop(), server.stop()]));
-  }
-
-  async remove(): Promise<void> {
-    await this.powerOff();
-    rmSync(this.#folder, { recursive: true, force: true });
   }
 }
 

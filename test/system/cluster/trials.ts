@@ -56,6 +56,6 @@ if (import.meta.main) {
     console.log(error, `\n${site.logs()}`);
     process.exitCode = 1;
   }
-  await site.remove();
+  await site.close();
   process.exit();
 }

@@ -6,6 +6,7 @@ import { existsSync } from 'node:fs';
 import { test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
+import { Fixture } from '@godwit/testkit/fixture';
 import { Program } from '@godwit/testkit/program';
 import { natsProgram } from './nats-program.ts';
 
@@ -23,7 +24,7 @@ test('cluster try says how to get a nats-server', async () => {
 test('cluster try keeps a message through the death of the home, and cleans up', async t => {
   const args = [`NATS_SERVER=${natsProgram()}`, process.execPath, launcher, 'cluster', 'try'];
   const program = new Program('env', [...args, '-p', '0', '--admin', '0']);
-  t.after(() => program.stop('SIGTERM'));
+  new Fixture(t).defer(() => program.stop('SIGTERM'));
   const step = async (): Promise<string[]> =>
     (await program.line(/^ {2}(godwit|kill) /)).split('#')[0].trim().split(' ').slice(1);
   const godwit = async (...more: string[]): Promise<string> =>

@@ -1,28 +1,28 @@
 /** The pages for flows, in Debian's chromium, with a flow to a webhook. */
 import { deepEqual, equal } from 'node:assert/strict';
-import { once } from 'node:events';
-import { mkdtemp, rm, writeFile } from 'node:fs/promises';
+import { writeFile } from 'node:fs/promises';
 import { createServer } from 'node:http';
-import type { AddressInfo } from 'node:net';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { gzipSync } from 'node:zlib';
 import { connect } from '@godwit/client/node';
 import { until } from '@godwit/testkit';
+import { Fixture } from '@godwit/testkit/fixture';
 import { protobufBytes, sparkplugBytes } from '@godwit/testkit/sparkplug';
 import type { Browser } from 'playwright-core';
 import { Visitor } from '../../support/dashboard/browser.ts';
 import { Godwit, reader, user } from '../../support/dashboard/godwit.ts';
+import { listenLocally } from '../../support/listen-locally.ts';
 
 export function testFlowPages(browser: () => Browser): void {
-  test('a flow is watched, retried, paused and skipped, and a rule is tried', async () => {
+  test('a flow is watched, retried, paused and skipped, and a rule is tried', async t => {
+    const fixture = new Fixture(t);
     let status = 422;
-    await using hook = createServer((_, response) => response.writeHead(status).end());
-    await once(hook.listen(0, '127.0.0.1'), 'listening');
+    const hook = createServer((_, response) => response.writeHead(status).end());
+    const port = await listenLocally(fixture, hook);
     await using godwit = await Godwit.start(`
 [remotes.alarms]
-url = "http://127.0.0.1:${(hook.address() as AddressInfo).port}"
+url = "http://127.0.0.1:${port}"
 [[flows]]
 name = "hot"
 from = "site/+/temp"
@@ -82,8 +82,8 @@ when = "payload.value > 80"
 
 export function testDecoding(browser: () => Browser): void {
   test('Sparkplug and Protobuf are shown decoded and charted, also to a reader', async t => {
-    const folder = await mkdtemp(join(tmpdir(), 'godwit-proto-'));
-    t.after(() => rm(folder, { recursive: true }));
+    const fixture = new Fixture(t);
+    const { folder } = fixture;
     await writeFile(join(folder, 'r.proto'), 'syntax = "proto3"; message R { int32 litres = 1; }');
     await using godwit = await Godwit.start(`
 [sparkplug]

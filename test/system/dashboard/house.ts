@@ -3,6 +3,7 @@ import { once } from 'node:events';
 import { connect as connectTcp, type Socket } from 'node:net';
 import type { Client } from '@godwit/client';
 import { connect } from '@godwit/client/node';
+import { Fixture } from '@godwit/testkit/fixture';
 import type { Godwit } from '../../support/dashboard/godwit.ts';
 
 export const housePassword = 'spring tide';
@@ -33,12 +34,13 @@ export const deviceList: string = JSON.stringify(
   })),
 );
 
-export class House implements AsyncDisposable {
+export class House extends Fixture {
   readonly #url: string;
   readonly #clients = new Map<string, Client>();
   #round = 0;
 
   private constructor(url: string) {
+    super();
     this.#url = url;
   }
 
@@ -48,16 +50,17 @@ export class House implements AsyncDisposable {
       Object.fromEntries(names.map(name => [name, ['machines']])),
       housePassword,
     );
-    const house = new House(godwit.mqttUrl);
-    for (const name of names) house.#clients.set(name, await house.join(name));
-    const assistant = house.#clients.get('homeassistant')!;
-    for (const filter of ['zigbee2mqtt/#', 'tele/#', 'homeassistant/#']) {
-      void (await assistant.subscribe(filter)).each(async () => {});
-    }
-    await house.#clients.get('tablet')!.subscribe('tele/+/LWT', { qos: 1 });
-    await house.#clients.get('tablet')!.close();
-    await house.#announce();
-    return house;
+    return new House(godwit.mqttUrl).setUp(async house => {
+      house.defer(() => Promise.all(Array.from(house.#clients.values(), client => client.close())));
+      for (const name of names) house.#clients.set(name, await house.join(name));
+      const assistant = house.#clients.get('homeassistant')!;
+      for (const filter of ['zigbee2mqtt/#', 'tele/#', 'homeassistant/#']) {
+        void (await assistant.subscribe(filter)).each(async () => {});
+      }
+      await house.#clients.get('tablet')!.subscribe('tele/+/LWT', { qos: 1 });
+      await house.#clients.get('tablet')!.close();
+      await house.#announce();
+    });
   }
 
   /** Connects a user of the house, under its name. */
@@ -85,10 +88,6 @@ export class House implements AsyncDisposable {
       return this.#send(plug, `tele/${plug}/SENSOR`, { Time: '2026-01-31T12:00:00', ENERGY });
     });
     await Promise.all([...ofSensors, ...ofPlugs]);
-  }
-
-  async [Symbol.asyncDispose](): Promise<void> {
-    await Promise.all(Array.from(this.#clients.values(), client => client.close()));
   }
 
   async #announce(): Promise<void> {

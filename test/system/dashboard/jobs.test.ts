@@ -7,6 +7,7 @@ import { readFile } from 'node:fs/promises';
 import { after, before, suite, test } from 'node:test';
 import { connect } from '@godwit/client/node';
 import { until } from '@godwit/testkit';
+import { Fixture } from '@godwit/testkit/fixture';
 import type { Browser, Locator, Page } from 'playwright-core';
 import { chromiumMissing, field, Visitor } from '../../support/dashboard/browser.ts';
 import { buildDashboard, Godwit, reader, user } from '../../support/dashboard/godwit.ts';
@@ -265,20 +266,16 @@ async function fitting(): Promise<void> {
 }
 
 suite('the jobs of the dashboard', { skip: chromiumMissing, timeout: 600_000 }, () => {
+  const fixture = new Fixture({ after });
   before(async () => {
     buildDashboard();
-    godwit = await Godwit.start(config);
-    house = await House.start(godwit);
-    browser = await Visitor.launch();
+    godwit = fixture.own(await Godwit.start(config));
+    house = fixture.own(await House.start(godwit));
+    browser = fixture.own(await Visitor.launch());
     visitor = await Visitor.come(browser, godwit.adminUrl, { ...wide, colorScheme: 'light' });
     page = visitor.page;
     await visitor.goTo('/');
     await visitor.signIn(user.name, user.password);
-  });
-  after(async () => {
-    await browser.close();
-    await house[Symbol.asyncDispose]();
-    await godwit[Symbol.asyncDispose]();
   });
 
   test('a phone shows the main figures beside an alarm, which leads to its cure', health);

@@ -5,6 +5,7 @@ import { readFileSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, before, suite, test } from 'node:test';
 import { eventually } from '@godwit/testkit';
+import { Fixture } from '@godwit/testkit/fixture';
 import { sharedCertificates } from '@godwit/transport/test-certificates';
 import { chartFolder, manifestsFile, plainManifests } from '../../../tools/distribution/chart.ts';
 import { programs, startControlPlane } from './control-plane.ts';
@@ -12,13 +13,12 @@ import { listening, root, Shell } from './shell.ts';
 
 const godwit = join(root, 'packages/cli/bin/godwit.js');
 const container = '.spec.template.spec.containers[0]';
-const cleanup = new AsyncDisposableStack();
+const fixture = new Fixture({ after });
 let shell: Shell;
 
 before(async () => {
-  shell = await startControlPlane(cleanup);
+  shell = await startControlPlane(fixture);
 });
-after(() => cleanup.disposeAsync());
 
 /** Installs or upgrades a release. Without a kubelet, only pods without a grace period can end. */
 function deploy(

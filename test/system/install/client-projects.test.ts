@@ -1,11 +1,12 @@
 /** The packed client in projects as people have them. Each compiles or runs a program. */
 import { deepEqual, equal, match, rejects } from 'node:assert/strict';
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, before, suite, test } from 'node:test';
 import { Broker } from '@godwit/broker';
 import { connect, fileStore } from '@godwit/client/node';
-import type { ByteStream, Listener } from '@godwit/transport';
+import { Fixture } from '@godwit/testkit/fixture';
+import type { ByteStream } from '@godwit/transport';
 import { listenTcp, listenWebSocket } from '@godwit/transport/node';
 import type { Browser } from 'playwright-core';
 import { packArchives } from '../../../tools/distribution/archives.ts';
@@ -49,33 +50,26 @@ const exchange = (url: string): string => `
   }`;
 const print = 'exchange().then(text => console.log(text));';
 
-const broker = new Broker();
 // The projects lie below the tools, so that they find them as they would their own dependencies.
-const folder = mkdtempSync(join(tools, 'projects-'));
-let listeners: Listener[] = [];
+const fixture = new Fixture({ after }, tools);
+const { folder } = fixture;
 let browser: Browser;
 let tcpUrl = '';
 let wsUrl = '';
 
 before(async () => {
   await packArchives(folder, ['@godwit/client']);
+  const broker = fixture.own(new Broker());
   const accept = (stream: ByteStream): void => broker.accept(stream);
   const place = { host: '127.0.0.1', port: 0 };
-  listeners = [await listenTcp(place, accept), await listenWebSocket(place, accept)];
-  tcpUrl = `mqtt://${listeners[0].address}`;
-  wsUrl = `ws://${listeners[1].address}/mqtt`;
-  browser = await launchBrowser();
-});
-after(async () => {
-  await browser.close();
-  await Promise.all(listeners.map(listener => listener.close()));
-  await broker.close();
-  rmSync(folder, { recursive: true });
+  tcpUrl = `mqtt://${fixture.own(await listenTcp(place, accept)).address}`;
+  wsUrl = `ws://${fixture.own(await listenWebSocket(place, accept)).address}/mqtt`;
+  browser = fixture.own(await launchBrowser());
 });
 
 /** A fresh project with the client installed. Its commands run on `node`. */
 async function project(type?: string, node?: string): Promise<Shell> {
-  const installer = new Shell(mkdtempSync(join(folder, 'project-')));
+  const installer = new Shell(fixture.own(new Fixture(undefined, folder)).folder);
   installer.write('package.json', { type });
   await installer.run('npm', 'install', '--offline', `../godwit-client-${version}.tgz`);
   return new Shell(installer.folder, node, { NEXT_TELEMETRY_DISABLED: '1' });
@@ -90,10 +84,7 @@ async function loggedByPage(site: string): Promise<string> {
   const logged = new Promise<string>((resolve, reject) => {
     page.on('console', message => resolve(message.text())).on('pageerror', reject);
   });
-  const [line] = await Promise.all([
-    logged,
-    page.goto(`http://${listeners[1].address}/index.html`),
-  ]);
+  const [line] = await Promise.all([logged, page.goto(`http://${new URL(wsUrl).host}/index.html`)]);
   return line;
 }
 

@@ -4,12 +4,10 @@
  */
 
 import { generateKeyPairSync, randomUUID } from 'node:crypto';
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
 import { delimiter, join } from 'node:path';
 import { eventually } from '@godwit/testkit';
+import type { Fixture } from '@godwit/testkit/fixture';
 import { freePort } from '@godwit/testkit/free-port';
-import { Program } from '@godwit/testkit/program';
 import { condaPrograms } from '../../support/install.ts';
 import { Shell } from './shell.ts';
 
@@ -20,16 +18,15 @@ export const programs: string = condaPrograms(
   'kubernetes-helm=4.2.0',
 );
 
-/** Resolves to a shell whose `kubectl` and `helm` use the new cluster. `cleanup` stops it. */
-export async function startControlPlane(cleanup: AsyncDisposableStack): Promise<Shell> {
-  const folder = mkdtempSync(join(tmpdir(), 'godwit-kubernetes-'));
-  cleanup.defer(() => rmSync(folder, { recursive: true }));
+/** Resolves to a shell whose `kubectl` and `helm` use the new cluster. `fixture` stops it. */
+export async function startControlPlane(fixture: Fixture): Promise<Shell> {
+  const { folder } = fixture;
   const kubeconfig = join(folder, 'kubeconfig');
   const PATH = programs + delimiter + process.env.PATH;
   const shell = new Shell(folder, undefined, { PATH, HOME: folder, KUBECONFIG: kubeconfig });
   const start = (name: string, flags: Record<string, unknown>): void => {
     const args = Object.entries(flags).map(([flag, value]) => `--${flag}=${value}`);
-    cleanup.use(new Program(join(programs, name), args, { cwd: folder }));
+    fixture.spawn(join(programs, name), args, { cwd: folder });
   };
   const etcd = `http://127.0.0.1:${await freePort()}`;
   const port = await freePort();

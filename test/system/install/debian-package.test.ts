@@ -2,11 +2,11 @@
 
 import { deepEqual, equal, match, rejects } from 'node:assert/strict';
 import { execFile } from 'node:child_process';
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, before, suite, test } from 'node:test';
 import { promisify } from 'node:util';
+import { Fixture } from '@godwit/testkit/fixture';
 import { Program } from '@godwit/testkit/program';
 import { validate as lintDockerfile } from 'dockerfile-utils';
 import { isInstalled, skipWhereMissing } from '../../support/installed.ts';
@@ -25,23 +25,23 @@ const missing = skipWhereMissing(
 );
 
 suite('the Debian package', { timeout: 900_000, skip: missing }, () => {
+  const fixture = new Fixture({ after });
   let folder = '';
   let archive = '';
   before(async () => {
-    folder = mkdtempSync(join(tmpdir(), 'godwit-debian-'));
+    folder = fixture.folder;
     const quick = { DPKG_DEB_COMPRESSOR_TYPE: 'gzip', DPKG_DEB_COMPRESSOR_LEVEL: '1' };
     const env = { ...process.env, ...quick };
     const tool = join(root, 'tools/debian-package.ts');
     archive = (await run(process.execPath, [tool, folder], { env })).stdout.trim();
     await run('dpkg-deb', ['--raw-extract', archive, join(folder, 'root')]);
   });
-  after(() => rmSync(folder, { recursive: true }));
 
   test('serves from where it was unpacked, with the configuration that it brings', async () => {
     const command = join(folder, 'root/usr/bin/godwit');
     match((await run(command, ['--version'])).stdout, /^godwit \d/);
     const config = join(folder, 'root/etc/godwit/godwit.toml');
-    const server = new Program(command, ['serve', '--config', config, '--port', '0']);
+    const server = fixture.spawn(command, ['serve', '--config', config, '--port', '0']);
     const line = await server.line(/listening on mqtt:/);
     await new Program(command, ['probe', line.slice(line.indexOf('mqtt:'))]).finish();
     const lib = join(folder, 'root/usr/lib/godwit');

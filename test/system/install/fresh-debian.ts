@@ -2,12 +2,12 @@
  * A throwaway copy of this Debian system, with its own processes and network. Packages, users and
  * services that a test adds go into an overlay, and vanish with it. Needs root.
  */
-import { type ChildProcess, execFile, spawn } from 'node:child_process';
-import { once } from 'node:events';
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { type ChildProcess, execFile } from 'node:child_process';
+import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
+import { Fixture } from '@godwit/testkit/fixture';
+import { Program } from '@godwit/testkit/program';
 import { root } from './shell.ts';
 
 /** The address that the manual's examples use. */
@@ -33,27 +33,21 @@ chmod +x /usr/local/bin/journalctl
 echo ready
 read -r _`;
 
-export class FreshDebian implements AsyncDisposable {
-  readonly #folder: string;
-  readonly #holder: ChildProcess;
-  readonly #closed: Promise<unknown>;
+export class FreshDebian extends Fixture {
+  #holder!: ChildProcess;
 
-  static async boot(): Promise<FreshDebian> {
-    const machine = new FreshDebian();
-    const [first] = await Promise.race([
-      once(machine.#holder.stdout!, 'data'),
-      once(machine.#holder, 'close'),
-    ]);
-    if (String(first) !== 'ready\n') throw new Error('cannot create namespaces and overlays');
-    return machine;
+  static boot(): Promise<FreshDebian> {
+    return new FreshDebian().setUp(machine => machine.#boot());
   }
 
-  private constructor() {
-    this.#folder = mkdtempSync(join(tmpdir(), 'godwit-fresh-'));
+  async #boot(): Promise<void> {
     const own = ['--mount', '--net', '--pid', '--fork', '--mount-proc'];
-    const script = ['sh', '-c', boot, this.#folder, join(import.meta.dirname, 'systemctl.sh')];
-    this.#holder = spawn('unshare', [...own, ...script], { stdio: ['pipe', 'pipe', 'inherit'] });
-    this.#closed = once(this.#holder, 'close');
+    const script = ['sh', '-c', boot, this.folder, join(import.meta.dirname, 'systemctl.sh')];
+    const holder = new Program('unshare', [...own, ...script], { lifeMs: 0 });
+    // The machine's first process ends with its input, and that ends all other processes.
+    this.defer(() => holder.input('').outcome);
+    this.#holder = holder.process;
+    await holder.line(/^ready$/);
   }
 
   /** The program and arguments that run `script` inside, as root with a strict umask. */
@@ -99,13 +93,6 @@ export class FreshDebian implements AsyncDisposable {
         : `setpriv --reuid 65534 --regid 65534 --clear-groups ${line}`,
     );
     return this.run(lines.join('\n'), input);
-  }
-
-  async [Symbol.asyncDispose](): Promise<void> {
-    // The end of its first process ends all others.
-    this.#holder.stdin!.end();
-    await this.#closed;
-    rmSync(this.#folder, { recursive: true });
   }
 }
 

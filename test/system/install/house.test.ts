@@ -1,18 +1,16 @@
 /** The manual's way from the Debian package to a working house, with its commands as printed. */
 import assert from 'node:assert/strict';
-import { spawn, spawnSync } from 'node:child_process';
+import { spawnSync } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, before, suite, test } from 'node:test';
+import { Fixture } from '@godwit/testkit/fixture';
 import { debianProgram } from '../../support/install.ts';
 import { FreshDebian, manualCommands } from './fresh-debian.ts';
 import { root, Shell } from './shell.ts';
 
 const skip = spawnSync('unshare', ['--mount', 'true']).status !== 0 && 'needs root and namespaces';
-const folder = mkdtempSync(join(tmpdir(), 'godwit-house-'));
-after(() => rmSync(folder, { recursive: true }));
+const { folder } = new Fixture({ after });
 
 const [install, setup] = manualCommands('start/setup.md', 'apt install').map(line => line.slice(5));
 const asPlug = '-h 192.0.2.10 -u plug -P socket';
@@ -48,7 +46,7 @@ async function converse(
   command: string,
   dialogue: string[][],
 ): Promise<string> {
-  const terminal = spawn(...machine.command(`script -qec '${command}' /dev/null`));
+  const terminal = machine.spawn(...machine.command(`script -qec '${command}' /dev/null`)).process;
   let screen = '';
   terminal.stdout.on('data', chunk => {
     screen += chunk;

@@ -1,11 +1,10 @@
 /** The checks that every kind of install must pass. */
 import { deepEqual, equal, match, ok } from 'node:assert/strict';
 import { once } from 'node:events';
-import { mkdtempSync } from 'node:fs';
 import { createServer } from 'node:http';
-import type { AddressInfo } from 'node:net';
-import { join } from 'node:path';
 import { connect } from '@godwit/client/node';
+import { Fixture } from '@godwit/testkit/fixture';
+import { listenLocally } from '../../support/listen-locally.ts';
 import { launchBrowser } from './browser.ts';
 import { listening, type Shell } from './shell.ts';
 
@@ -24,12 +23,12 @@ export async function checkMainJob(
 ): Promise<void> {
   const run = (...args: string[]): Promise<string> =>
     shell.run(godwit[0], ...godwit.slice(1), ...args);
-  await using collector = createServer((_, response) => response.end('{}'));
-  await once(collector.listen(0, '127.0.0.1'), 'listening');
+  await using fixture = new Fixture(undefined, shell.folder);
+  const collector = createServer((_, response) => response.end('{}'));
   const paths = new Set<string | undefined>();
   collector.on('request', ({ url }) => paths.add(url));
-  const endpoint = `http://127.0.0.1:${(collector.address() as AddressInfo).port}`;
-  const data = mkdtempSync(join(shell.folder, 'data-'));
+  const endpoint = `http://127.0.0.1:${await listenLocally(fixture, collector)}`;
+  const data = fixture.folder;
   await using broker = shell.start([
     ...serve,
     ...['--host', '127.0.0.1', '--port', '0', '--admin', '0', '--data-dir', data],

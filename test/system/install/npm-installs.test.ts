@@ -1,23 +1,15 @@
 /** The installs that npm makes, each in a fresh folder: a clone and a git URL. */
 import { equal, match, ok } from 'node:assert/strict';
-import {
-  cpSync,
-  existsSync,
-  globSync,
-  mkdtempSync,
-  readdirSync,
-  readFileSync,
-  rmSync,
-} from 'node:fs';
-import { tmpdir } from 'node:os';
+import { cpSync, existsSync, globSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, before, suite, test } from 'node:test';
+import { Fixture } from '@godwit/testkit/fixture';
 import { startGodwit } from '../../support/server.ts';
 import { checkMainJob } from './main-job.ts';
 import { oldNode } from './npm-packages.ts';
 import { listening, root, Shell } from './shell.ts';
 
-const folder = mkdtempSync(join(tmpdir(), 'godwit-installs-'));
+const { folder } = new Fixture({ after });
 const repository = new Shell(join(folder, 'repository'));
 const command = ['node_modules/.bin/godwit'];
 const [, readmeProgram] = /```ts\n(.*?)```/s.exec(readFileSync(join(root, 'README.md'), 'utf8'))!;
@@ -31,7 +23,6 @@ before(async () => {
   const author = '-c user.name=test -c user.email=test@localhost -c commit.gpgsign=false';
   await repository.run('sh', '-c', `git init && git add . && git ${author} commit -m copy`);
 });
-after(() => rmSync(folder, { recursive: true }));
 
 async function clone(name: string, node?: string): Promise<Shell> {
   const shell = new Shell(join(folder, name), node);

@@ -2,12 +2,12 @@
 
 import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
-import { mkdir, mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { mkdir, readdir, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { after, before, suite, test } from 'node:test';
 import { promisify } from 'node:util';
-import { Program } from '@godwit/testkit/program';
+import { Fixture } from '@godwit/testkit/fixture';
+import type { Program } from '@godwit/testkit/program';
 import { packArchives } from '../../../tools/distribution/archives.ts';
 import { exportedFiles } from '../../support/exported-files.ts';
 
@@ -27,10 +27,11 @@ const optional = [
 const isOurs = (name: string): boolean => /^(@godwit\/|godwit$)/.test(name);
 
 suite('the packages', { timeout: 900_000 }, () => {
+  const fixture = new Fixture({ after });
   let folder = '';
 
   before(async () => {
-    folder = await mkdtemp(join(tmpdir(), 'godwit-packages-'));
+    folder = fixture.folder;
     const archives = join(folder, 'archives');
     await mkdir(archives);
     await packArchives(archives);
@@ -39,7 +40,6 @@ suite('the packages', { timeout: 900_000 }, () => {
     const options = ['--prefer-offline', '--ignore-scripts', '--no-audit', '--no-fund'];
     await run('npm', ['install', ...options, ...files, ...optional], { cwd: folder });
   });
-  after(() => rm(folder, { recursive: true, force: true }));
 
   test('every entry can be imported, and has its types', async () => {
     const specifiers: string[] = [];
@@ -61,7 +61,7 @@ suite('the packages', { timeout: 900_000 }, () => {
 
   test('godwit serves the dashboard', async () => {
     const command = join(folder, 'node_modules', '.bin', 'godwit');
-    const server = new Program(command, ['serve', '--port', '0', '--admin', '0']);
+    const server = fixture.spawn(command, ['serve', '--port', '0', '--admin', '0']);
     const line = await server.line(/administered at/);
     const page = await fetch(line.slice(line.indexOf('http:')));
     assert.match(await page.text(), /<div id="app">/);
@@ -71,7 +71,7 @@ suite('the packages', { timeout: 900_000 }, () => {
   test('godwit starts its threads', { skip: process.platform !== 'linux' }, async () => {
     const command = join(folder, 'node_modules', '.bin', 'godwit');
     const settings = ['threads.homes=2', 'threads.doors=1', 'listeners.0.type=ws'];
-    const server = new Program(command, [
+    const server = fixture.spawn(command, [
       'serve',
       '-p',
       '0',
@@ -79,19 +79,19 @@ suite('the packages', { timeout: 900_000 }, () => {
     ]);
     const line = await server.line(/listening on ws:/);
     const url = line.slice(line.indexOf('ws:'));
-    await new Program(command, ['pub', '-L', url, '-t', 'a', '-m', 'b', '-q', '1']).finish();
+    await fixture.spawn(command, ['pub', '-L', url, '-t', 'a', '-m', 'b', '-q', '1']).finish();
     await server.stop('SIGTERM');
   });
 
   test('npx godwit publishes what godwit serves and subscribes to', async () => {
     const command = join(folder, 'node_modules', '.bin', 'godwit');
-    const godwit = (...args: string[]): Program => new Program(command, args);
+    const godwit = (...args: string[]): Program => fixture.spawn(command, args);
     const server = godwit('serve', '--port', '0', '--data-dir', join(folder, 'data'));
     const line = await server.line(/listening on mqtt:/);
     const port = line.slice(line.lastIndexOf(':') + 1);
     const message = ['-t', 'greeting', '-m', 'hello', '-q', '1', '-r'];
     const npx = ['--prefix', folder, '--no', '--', 'godwit', 'pub', '-p', port, ...message];
-    await new Program('npx', npx).finish();
+    await fixture.spawn('npx', npx).finish();
     const subscriber = godwit('sub', '-p', port, '-t', '#', '-C', '1');
     assert.equal(await subscriber.line(/./), 'hello');
     await subscriber.finish();

@@ -1,14 +1,14 @@
 /** The command that builds a release. It tries the files itself, with `try-release.ts`. */
 import { equal, match, rejects } from 'node:assert/strict';
-import { globSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { globSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { Fixture } from '@godwit/testkit/fixture';
 import { root, Shell } from './shell.ts';
 
 test('a release has four files that work, their licences and checksums', async t => {
-  const folder = mkdtempSync(join(tmpdir(), 'godwit-release-'));
-  t.after(() => rmSync(folder, { recursive: true }));
+  const fixture = new Fixture(t);
+  const { folder } = fixture;
   const shell = new Shell(folder, undefined, { DPKG_DEB_COMPRESSOR_TYPE: 'none' });
   const release = (): Promise<string> => shell.run('node', join(root, 'tools/release.ts'), '.');
   await release();

@@ -4,18 +4,19 @@
  */
 
 import { equal, ok, rejects } from 'node:assert/strict';
-import { mkdtempSync, readFileSync, rmSync, symlinkSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { readFileSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, before, suite, test } from 'node:test';
 import { connect } from '@godwit/client/node';
+import { Fixture } from '@godwit/testkit/fixture';
 import type { Program } from '@godwit/testkit/program';
 import { assemble } from '../../../tools/distribution/assemble.ts';
 import { readManifest } from '../../../tools/distribution/workspace.ts';
 import { checkMainJob } from './main-job.ts';
 import { listening, root, Shell } from './shell.ts';
 
-const folder = mkdtempSync(join(tmpdir(), 'godwit-systems-'));
+const fixture = new Fixture({ after });
+const { folder } = fixture;
 const godwit = join(folder, 'godwit');
 const dockerfile = readFileSync(join(root, 'distribution/Dockerfile'), 'utf8');
 const [, healthCheck] = /^ +CMD (.*)/m.exec(dockerfile)!;
@@ -26,11 +27,10 @@ before(async () => {
   await assemble(join(folder, 'opt'));
   symlinkSync(join(folder, 'opt/node_modules/godwit/bin/godwit.js'), godwit);
 });
-after(() => rmSync(folder, { recursive: true }));
 
 /** A shell with the image's variables and a `/dev/shm` of its own. */
 function container(variables: NodeJS.ProcessEnv = {}): Shell {
-  const home = mkdtempSync(join(folder, 'container-'));
+  const home = fixture.own(new Fixture()).folder;
   const lines = dockerfile.replaceAll('/dev/shm', home).matchAll(/^ENV (\w+)=(.*)/gm);
   return new Shell(home, undefined, {
     ...Object.fromEntries(lines.map(line => line.slice(1))),

@@ -1,18 +1,17 @@
 /** `node try-release.ts FOLDER`: installs each file that `npm run release` has built, and uses it. */
 import { equal, match, rejects } from 'node:assert/strict';
-import { globSync, mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { globSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, suite, test } from 'node:test';
 import { createBroker } from '@godwit/broker/node';
+import { Fixture } from '@godwit/testkit/fixture';
 import { version } from '../../../tools/distribution/workspace.ts';
 import { checkMainJob } from './main-job.ts';
 import { oldNode } from './npm-packages.ts';
 import { root, Shell } from './shell.ts';
 
 const release = process.argv[2];
-const folder = mkdtempSync(join(tmpdir(), 'godwit-released-'));
-after(() => rmSync(folder, { recursive: true }));
+const { folder } = new Fixture({ after });
 
 /** A new project with one archive, installed without a registry under the name `alias`. */
 async function project(archive: string, alias: string, node?: string): Promise<Shell> {

@@ -1,18 +1,18 @@
 /** Runs the tests of the compiled sockets and TLS under AddressSanitizer and UBSan. */
 import { equal, match } from 'node:assert/strict';
 import { execFileSync, spawnSync } from 'node:child_process';
-import { cpSync, mkdtempSync, rmSync, symlinkSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { cpSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { Fixture } from '@godwit/testkit/fixture';
 
 const root = join(import.meta.dirname, '../../..');
 const skip = process.platform !== 'linux' && 'the add-ons are for Linux';
 
 test('the C code passes its tests under the sanitizers', { skip }, t => {
   // The tests import their own package by name, which Node resolves to this copy.
-  const copy = mkdtempSync(join(tmpdir(), 'godwit-sanitizers-'));
-  t.after(() => rmSync(copy, { recursive: true }));
+  const fixture = new Fixture(t);
+  const copy = fixture.folder;
   const filter = (path: string): boolean => !/\.node$|node_modules$/.test(path);
   cpSync(join(root, 'packages/transport-linux'), copy, { recursive: true, filter });
   symlinkSync(join(root, 'node_modules'), join(copy, 'node_modules'));

@@ -1,6 +1,5 @@
 import assert from 'node:assert/strict';
-import { execFileSync, spawn } from 'node:child_process';
-import { once } from 'node:events';
+import { execFileSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
@@ -49,35 +48,29 @@ scrape_configs: [{ job_name: godwit, static_configs: ${JSON.stringify([{ targets
     `--storage.tsdb.path=${site.folder}/tsdb`,
     `--web.listen-address=${address}`,
   ];
-  const prometheus = spawn('prometheus', args, { stdio: 'ignore' });
-  const closed = once(prometheus, 'close');
+  site.spawn('prometheus', args);
   const hasData = (query: string): Promise<boolean> =>
     fetch(`http://${address}/api/v1/query?query=${encodeURIComponent(query)}`)
       .then(async response => ((await response.json()) as Json).data.result.length > 0)
       .catch(() => false);
-  try {
-    for (const { expr } of JSON.parse(dashboard).panels.flatMap((panel: Json) => panel.targets)) {
-      const query = expr.replaceAll('$instance', '.+').replaceAll('$__rate_interval', '1m');
-      await assert.doesNotReject(
-        until(() => hasData(query)),
-        query,
-      );
-    }
-    await until(() => hasData('ALERTS{alertname="GodwitCertificateExpiring",alertstate="firing"}'));
-    assert.equal(await hasData('ALERTS{alertname!~"GodwitCertificateExpiring|GodwitDown"}'), false);
-    for (const query of [
-      'sum(godwit_home_shares) == 1024',
-      'count(godwit_sessions) == 3',
-      'count(process_cpu_seconds_total) == 2',
-      'sum(godwit_peer_up) == 2',
-    ])
-      assert.ok(await hasData(query), query);
-    await site.stop();
-    await until(() => hasData('ALERTS{alertname="GodwitDown"}'));
-  } finally {
-    prometheus.kill();
-    await closed;
+  for (const { expr } of JSON.parse(dashboard).panels.flatMap((panel: Json) => panel.targets)) {
+    const query = expr.replaceAll('$instance', '.+').replaceAll('$__rate_interval', '1m');
+    await assert.doesNotReject(
+      until(() => hasData(query)),
+      query,
+    );
   }
+  await until(() => hasData('ALERTS{alertname="GodwitCertificateExpiring",alertstate="firing"}'));
+  assert.equal(await hasData('ALERTS{alertname!~"GodwitCertificateExpiring|GodwitDown"}'), false);
+  for (const query of [
+    'sum(godwit_home_shares) == 1024',
+    'count(godwit_sessions) == 3',
+    'count(process_cpu_seconds_total) == 2',
+    'sum(godwit_peer_up) == 2',
+  ])
+    assert.ok(await hasData(query), query);
+  await site.stop();
+  await until(() => hasData('ALERTS{alertname="GodwitDown"}'));
 });
 
 test('an unreachable home raises one alert, however many homes miss it', async () => {

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { execFile, spawn } from 'node:child_process';
+import { execFile } from 'node:child_process';
 import { X509Certificate } from 'node:crypto';
 import { once } from 'node:events';
 import {
@@ -96,66 +96,51 @@ test('an ACME certificate from pebble is renewed without a restart', async () =>
     REQUESTS_CA_BUNDLE: site.write('ca', ca),
     no_proxy: '127.0.0.1,localhost',
   };
-  const pebble = spawn(
+  const pebble = site.spawn(
     'pebble',
     ['-config', site.write('pebble.json', JSON.stringify({ pebble: settings }))],
     { env },
   );
-  const closed = once(pebble, 'close');
-  let output = '';
-  pebble.stdout.on('data', chunk => {
-    output += chunk;
-  });
-  try {
-    await until(() => output.includes('ACME directory available'));
-    const local = [
-      `--server=https://${listenAddress}/dir`,
-      '--http-01-address=127.0.0.1',
-      `--http-01-port=${httpPort}`,
-    ];
-    await setup(
-      site,
-      [
-        '--tls=acme',
-        '--name=localhost',
-        '--agree-tos',
-        ...local.map(arg => `--certbot-arg=${arg}`),
-      ],
-      env,
-    );
-    await site.startWith(join(site.folder, 'godwit.toml'));
-    const [before] = site.server.certificates;
-    const folders = ['config', 'work', 'logs'].map(
-      name => `--${name}-dir=${site.folder}/etc/letsencrypt`,
-    );
-    await run(
-      'certbot',
-      ['renew', '--force-renewal', '--no-random-sleep-on-renew', ...local, ...folders],
-      { env },
-    );
-    await until(() => site.server.certificates[0].expiresAtMs > before.expiresAtMs);
+  await pebble.says(/ACME directory available/);
+  const local = [
+    `--server=https://${listenAddress}/dir`,
+    '--http-01-address=127.0.0.1',
+    `--http-01-port=${httpPort}`,
+  ];
+  await setup(
+    site,
+    ['--tls=acme', '--name=localhost', '--agree-tos', ...local.map(arg => `--certbot-arg=${arg}`)],
+    env,
+  );
+  await site.startWith(join(site.folder, 'godwit.toml'));
+  const [before] = site.server.certificates;
+  const folders = ['config', 'work', 'logs'].map(
+    name => `--${name}-dir=${site.folder}/etc/letsencrypt`,
+  );
+  await run(
+    'certbot',
+    ['renew', '--force-renewal', '--no-random-sleep-on-renew', ...local, ...folders],
+    { env },
+  );
+  await until(() => site.server.certificates[0].expiresAtMs > before.expiresAtMs);
 
-    // The hook of version 0.1.0 wrote to the files that an own authority uses.
-    const renewal = join(site.folder, 'etc/letsencrypt/renewal/godwit.conf');
-    writeFileSync(renewal, readFileSync(renewal, 'utf8').replaceAll('/acme-', '/broker-'));
-    assert.match(await setup(site, ['--tls=own', '--replace']), /certbot delete/);
-    const own = readFileSync(join(site.folder, 'broker-cert.pem'));
-    await run(
-      'certbot',
-      ['renew', '--force-renewal', '--no-random-sleep-on-renew', ...local, ...folders],
-      { env },
-    );
-    assert.deepEqual(readFileSync(join(site.folder, 'broker-cert.pem')), own);
-    // Mbed TLS 2 finds an address only among the DNS names.
-    assert.match(new X509Certificate(own).subjectAltName!, /IP Address:127.0.0.1, DNS:127.0.0.1/);
+  // The hook of version 0.1.0 wrote to the files that an own authority uses.
+  const renewal = join(site.folder, 'etc/letsencrypt/renewal/godwit.conf');
+  writeFileSync(renewal, readFileSync(renewal, 'utf8').replaceAll('/acme-', '/broker-'));
+  assert.match(await setup(site, ['--tls=own', '--replace']), /certbot delete/);
+  const own = readFileSync(join(site.folder, 'broker-cert.pem'));
+  await run(
+    'certbot',
+    ['renew', '--force-renewal', '--no-random-sleep-on-renew', ...local, ...folders],
+    { env },
+  );
+  assert.deepEqual(readFileSync(join(site.folder, 'broker-cert.pem')), own);
+  // Mbed TLS 2 finds an address only among the DNS names.
+  assert.match(new X509Certificate(own).subjectAltName!, /IP Address:127.0.0.1, DNS:127.0.0.1/);
 
-    const acme = ['--tls=acme', '--name=localhost', '--agree-tos', '--replace'];
-    await setup(site, [...acme, ...local.map(arg => `--certbot-arg=${arg}`)], env);
-    assert.match(readFileSync(renewal, 'utf8'), /_hook = .*acme-cert.pem/);
-  } finally {
-    pebble.kill();
-    await closed;
-  }
+  const acme = ['--tls=acme', '--name=localhost', '--agree-tos', '--replace'];
+  await setup(site, [...acme, ...local.map(arg => `--certbot-arg=${arg}`)], env);
+  assert.match(readFileSync(renewal, 'utf8'), /_hook = .*acme-cert.pem/);
 });
 
 test('on a terminal it asks four questions and hides the password', async () => {
@@ -166,10 +151,10 @@ test('on a terminal it asks four questions and hides the password', async () => 
     NODE: process.execPath,
     GODWIT: join(import.meta.dirname, '../../../packages/cli/bin/godwit.js'),
   };
-  const terminal = spawn('script', ['-qec', '"$NODE" "$GODWIT" setup --root .', '/dev/null'], {
+  const terminal = site.spawn('script', ['-qec', '"$NODE" "$GODWIT" setup --root .', '/dev/null'], {
     cwd: site.folder,
     env,
-  });
+  }).process;
   const dialogue = [
     ['reach the broker', 'local'],
     ['first user', 'ada'],

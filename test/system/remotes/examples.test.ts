@@ -5,13 +5,14 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { eventually } from '@godwit/testkit';
+import { Fixture } from '@godwit/testkit/fixture';
 import { mavenClassPath } from '../../support/install.ts';
 import { makeCertificate } from '../../support/remotes/certificate.ts';
 import { startMosquitto } from '../../support/remotes/mosquitto.ts';
 import { startNats } from '../../support/remotes/nats.ts';
 import { startPostgres } from '../../support/remotes/postgres.ts';
 import { startRedis } from '../../support/remotes/redis.ts';
-import { ServerProcess, scratchFolder, stablePort } from '../../support/remotes/server-process.ts';
+import { ServerProcess, stablePort } from '../../support/remotes/server-process.ts';
 import { startWebhook } from '../../support/remotes/webhook.ts';
 import { becomes, burstAndBacklog, example, startFlowBroker } from './support/flow-broker.ts';
 import { javaOptions, startKafka } from './support/kafka.ts';
@@ -19,9 +20,8 @@ import { duckdb, startS3 } from './support/lake.ts';
 
 const hostOf = (url: string): string => new URL(url).host;
 
-test('Redis: the latest values in a hash, and commands back', async t => {
-  const redis = await startRedis();
-  t.after(redis.close);
+test('Redis: the latest values in a hash, and commands back', async () => {
+  await using redis = await startRedis();
   const block = example('remotes.md', 'Redis', { 'redis.example': hostOf(redis.tlsUrl) });
   await using broker = await startFlowBroker(block('toml'), redis.certificate.certFile);
   const commands = await broker.subscribe('command/#');
@@ -35,9 +35,8 @@ test('Redis: the latest values in a hash, and commands back', async t => {
   await becomes(() => commands, ['command/valve open']);
 });
 
-test('PostgreSQL: rows, and a dead letter for a refused one', async t => {
-  const db = await startPostgres();
-  t.after(db.close);
+test('PostgreSQL: rows, and a dead letter for a refused one', async () => {
+  await using db = await startPostgres();
   const block = example('remotes.md', 'PostgreSQL', { 'db.example': hostOf(db.url) });
   await db.sql(block('sql'));
   await using broker = await startFlowBroker(block('toml'));
@@ -50,9 +49,8 @@ test('PostgreSQL: rows, and a dead letter for a refused one', async t => {
 });
 
 for (const options of ['', '?version=3.1.1']) {
-  test(`MQTT${options}: a bridge in both directions, also across a stop`, async t => {
-    const cloud = await startMosquitto();
-    t.after(cloud.close);
+  test(`MQTT${options}: a bridge in both directions, also across a stop`, async () => {
+    await using cloud = await startMosquitto();
     const packets = await cloud.watch('site7/site/#');
     const block = example('remotes.md', 'MQTT', { 'mqtt.example': hostOf(cloud.tlsUrl) + options });
     await using broker = await startFlowBroker(block('toml'), cloud.certificate.certFile);
@@ -71,7 +69,8 @@ for (const options of ['', '?version=3.1.1']) {
 }
 
 test('HTTP: one alarm a minute for each topic', async () => {
-  const certificate = makeCertificate(scratchFolder());
+  await using fixture = new Fixture();
+  const certificate = makeCertificate(fixture.folder);
   await using hook = await startWebhook(certificate);
   const { stored } = await hook.target('alert');
   const block = example('remotes.md', 'HTTP', { 'alarms.example': hostOf(hook.url) });
@@ -85,9 +84,8 @@ test('HTTP: one alarm a minute for each topic', async () => {
   ]);
 });
 
-test('NATS: readings into a stream, and commands back', async t => {
-  const nats = await startNats();
-  t.after(nats.close);
+test('NATS: readings into a stream, and commands back', async () => {
+  await using nats = await startNats();
   await nats.addStream('readings', 'mqtt.>');
   await nats.addStream('commands', 'command.>');
   const block = example('remotes.md', 'NATS JetStream', { 'nats.example': hostOf(nats.url) });
@@ -102,11 +100,11 @@ test('NATS: readings into a stream, and commands back', async t => {
   await becomes(() => commands, ['command/valve open']);
 });
 
-test('files and S3: DuckDB reads the averages', async t => {
-  const s3 = await startS3();
-  t.after(s3.close);
+test('files and S3: DuckDB reads the averages', async () => {
+  await using fixture = new Fixture();
+  await using s3 = await startS3();
   const sooner = { 'seconds=60': 'seconds=1' };
-  const disk = example('remotes.md', 'Files', { ...sooner, '/srv/lake': scratchFolder() });
+  const disk = example('remotes.md', 'Files', { ...sooner, '/srv/lake': fixture.folder });
   const lake = example('remotes.md', 'S3', {
     ...sooner,
     'https://s3.example': s3.endpoint,
@@ -123,8 +121,7 @@ test('files and S3: DuckDB reads the averages', async t => {
 });
 
 test('Kafka', async t => {
-  const kafka = await startKafka();
-  t.after(kafka.close);
+  await using kafka = await startKafka();
 
   await t.test('telemetry arrives although the first server is down', async () => {
     const block = example('remotes.md', 'Kafka', {
@@ -140,7 +137,7 @@ test('Kafka', async t => {
     );
   });
 
-  await t.test('a Flink window sends its result back to MQTT', async t => {
+  await t.test('a Flink window sends its result back to MQTT', async () => {
     const block = example('recipes.md', 'Windows with Flink', {
       'kafka.example:9092': kafka.plainAddress,
     });
@@ -148,8 +145,8 @@ test('Kafka', async t => {
     const averages = await broker.subscribe('site/+/average');
     for (const payload of block('jsonl').split('\n')) await broker.publish('site/a/temp', payload);
     await broker.untilFlowing();
-    const flink = await startFlink(block('sql'));
-    t.after(() => flink.kill());
+    await using fixture = new Fixture();
+    const flink = await startFlink(fixture, block('sql'));
     await eventually(() => assert.ok(averages.length > 0, flink.output));
     assert.deepEqual(averages, [block('text')]);
     await burstAndBacklog(broker, () => [
@@ -167,7 +164,7 @@ test('Kafka', async t => {
   });
 });
 
-function startFlink(sql: string): Promise<ServerProcess> {
+function startFlink(fixture: Fixture, sql: string): Promise<ServerProcess> {
   const modules = [
     'clients',
     'table-api-java',
@@ -180,7 +177,7 @@ function startFlink(sql: string): Promise<ServerProcess> {
     ...modules.map(name => `org.apache.flink:flink-${name}:2.2.0`),
     'org.apache.flink:flink-sql-connector-kafka:5.0.0-2.2',
   );
-  const cwd = scratchFolder();
+  const cwd = fixture.folder;
   writeFileSync(join(cwd, 'job.sql'), sql);
   const program = join(import.meta.dirname, 'support/run-sql.java');
   const command = [
@@ -192,5 +189,5 @@ function startFlink(sql: string): Promise<ServerProcess> {
     program,
     'job.sql',
   ];
-  return new ServerProcess(command, async () => {}, { cwd }).start();
+  return new ServerProcess(fixture, command, async () => {}, { cwd }).start();
 }

@@ -1,17 +1,18 @@
 /** Kafka as a target and a source, against the real server. */
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
+import { Fixture } from '@godwit/testkit/fixture';
 import { assertVerifiesTls } from '../../support/remotes/certificate.ts';
 import { remoteContract } from '../../support/remotes/remote-contract.ts';
 import { openSource, openTarget, range, recordOf } from '../../support/remotes/test-remote.ts';
 import { type Kafka, kafkaUnderTest, startKafka } from './support/kafka.ts';
 
 describe('Kafka', () => {
+  const fixture = new Fixture({ after });
   let kafka: Kafka;
   before(async () => {
-    kafka = await startKafka();
+    kafka = fixture.own(await startKafka());
   });
-  after(() => kafka.close());
   remoteContract(kafkaUnderTest, () => kafka);
 
   test('TLS is verified', async () => {

@@ -1,5 +1,6 @@
 /** Kills the broker and each kind of remote under load: once here, 20 times with `npm run kills`. */
 import { describe, test } from 'node:test';
+import { Fixture } from '@godwit/testkit/fixture';
 import { folderUnderTest } from '../../support/remotes/folder.ts';
 import { mariadbUnderTest } from '../../support/remotes/mariadb.ts';
 import { mosquittoUnderTest } from '../../support/remotes/mosquitto.ts';
@@ -29,8 +30,7 @@ const kills = Number(process.env.KILLS ?? 1);
 describe(`nothing is lost in ${kills} kills of each side`, { concurrency: 3 }, () => {
   for (const kind of kinds) {
     test(kind.name, async t => {
-      const remote = await kind.start();
-      t.after(remote.close);
+      const remote = new Fixture(t).own(await kind.start());
       // A diagnostic would appear only after all earlier kinds have finished.
       console.log(await surviveKills(kind, remote, kills));
     });

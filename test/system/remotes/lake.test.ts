@@ -1,23 +1,24 @@
 /** Parquet and NDJSON files in S3 and on the disk, read back with DuckDB. */
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
+import { Fixture } from '@godwit/testkit/fixture';
 import { makeFolder } from '../../support/remotes/folder.ts';
 import { remoteContract } from '../../support/remotes/remote-contract.ts';
 import { openTarget, positionOf, range, recordOf } from '../../support/remotes/test-remote.ts';
 import { duckdb, type S3, s3UnderTest, startS3 } from './support/lake.ts';
 
 describe('S3', () => {
+  const fixture = new Fixture({ after });
   let s3: S3;
   before(async () => {
-    s3 = await startS3();
+    s3 = fixture.own(await startS3());
   });
-  after(() => s3.close());
   remoteContract(s3UnderTest, () => s3);
 
   test('credentials may come from the environment, and a folder may have any name', async t => {
     const { place, stored } = await s3.target('site=köln a+b&c');
     const { env } = process;
-    t.after(() => {
+    new Fixture(t).defer(() => {
       process.env = env;
     });
     process.env = {};
@@ -42,7 +43,8 @@ describe('S3', () => {
 
 for (const format of ['ndjson', 'parquet']) {
   test(`DuckDB reads a full ${format} file with all sorts of payloads`, async () => {
-    const folder = makeFolder();
+    await using fixture = new Fixture();
+    const folder = makeFolder(fixture);
     const odd = ['{"n":\n9007199254740993}', 'text', '', '"\\ud800"', Buffer.of(255)];
     await using target = await openTarget({ url: `${folder.url}&format=${format}` }, 'all');
     await target.write(

@@ -1,6 +1,7 @@
 /** MariaDB and MySQL as targets, against the real servers. */
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
+import { Fixture } from '@godwit/testkit/fixture';
 import { assertVerifiesTls } from '../../support/remotes/certificate.ts';
 import { type Mariadb, mariadbUnderTest, startMariadb } from '../../support/remotes/mariadb.ts';
 import { remoteContract } from '../../support/remotes/remote-contract.ts';
@@ -18,11 +19,11 @@ const dialect = {
 };
 
 describe('MariaDB', () => {
+  const fixture = new Fixture({ after });
   let db: Mariadb;
   before(async () => {
-    db = await startMariadb();
+    db = fixture.own(await startMariadb());
   });
-  after(() => db.close());
   remoteContract(mariadbUnderTest, () => db);
   tableContract(() => db, dialect);
 
@@ -45,7 +46,7 @@ describe('MariaDB', () => {
     await assert.rejects(target.append(...rows(repeats[0])), { kind: 'refused' });
   });
 
-  test('TLS is verified, also the name; `prefer` takes a server with or without', async t => {
+  test('TLS is verified, also the name; `prefer` takes a server with or without', async () => {
     const { place } = await db.target('secure');
     const url = `${db.url}?sslmode=require`;
     await assertVerifiesTls({ ...db, url }, db.certificate.cert, place);
@@ -61,8 +62,7 @@ describe('MariaDB', () => {
     await (
       await openTarget({ ...db, username: 'careful', url: `${db.url}?sslmode=prefer` }, place)
     ).close();
-    const plain = await startMariadb({ hasTls: false });
-    t.after(plain.close);
+    await using plain = await startMariadb({ hasTls: false });
     await plain.target(place);
     await (await openTarget({ ...plain, url: `${plain.url}?sslmode=prefer` }, place)).close();
     await assert.rejects(
@@ -122,13 +122,12 @@ describe('MariaDB', () => {
     assert.deepEqual(await db.sql('select * from latest order by k'), ['1|a|3|NULL', '2|b|2|NULL']);
   });
 
-  test('no setting of the server changes a value, and no batch exceeds max_allowed_packet', async t => {
-    const odd = await startMariadb({
+  test('no setting of the server changes a value, and no batch exceeds max_allowed_packet', async () => {
+    await using odd = await startMariadb({
       more: '--skip-character-set-client-handshake --character-set-server=latin1 --max-allowed-packet=16K --completion-type=RELEASE'.split(
         ' ',
       ),
     });
-    t.after(odd.close);
     await odd.sql(
       'create table notes (id int auto_increment primary key, k int unique, t text, j json) character set utf8mb4',
     );
@@ -159,17 +158,17 @@ describe('MariaDB', () => {
     });
     await assert.rejects(openTarget(db, 'absent'), { kind: 'failed', message: /doesn't exist/ });
     await db.sql('set global read_only = 1');
-    t.after(() => db.sql('set global read_only = 0'));
+    new Fixture(t).defer(() => db.sql('set global read_only = 0'));
     await assert.rejects(openTarget(db, 'keyless'), { kind: 'down', message: /read-only/ });
   });
 });
 
 describe('MySQL', () => {
+  const fixture = new Fixture({ after });
   let db: Mariadb;
   before(async () => {
-    db = await startMariadb({ isMysql: true });
+    db = fixture.own(await startMariadb({ isMysql: true }));
   });
-  after(() => db.close());
   tableContract(() => db, dialect);
 
   test('JSON keeps its digits, and a row is replaced only by one with its key', async () => {

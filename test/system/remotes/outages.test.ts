@@ -8,9 +8,8 @@ import { startMosquitto } from '../../support/remotes/mosquitto.ts';
 import { startPostgres } from '../../support/remotes/postgres.ts';
 import { becomes, startFlowBroker } from './support/flow-broker.ts';
 
-test('SIGTERM while a write hangs ends with code 0; every row arrives once, with all digits', async t => {
-  const db = await startPostgres();
-  t.after(() => db.server.kill());
+test('SIGTERM while a write hangs ends with code 0; every row arrives once, with all digits', async () => {
+  await using db = await startPostgres();
   await db.sql('create table ids (id bigint)');
   await using broker = await startFlowBroker(`
 [remotes.db]
@@ -33,9 +32,8 @@ payload = '{"id": payload.id}'`);
   await becomes(() => db.sql('table ids'), ['1', '9007199254740993', '3']);
 });
 
-test('after a reload, the old filter is gone from the session at the remote', async t => {
-  const cloud = await startMosquitto();
-  t.after(cloud.close);
+test('after a reload, the old filter is gone from the session at the remote', async () => {
+  await using cloud = await startMosquitto();
   await using broker = await startFlowBroker(`
 [remotes.cloud]
 url = "${cloud.url}"

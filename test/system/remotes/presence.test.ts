@@ -1,26 +1,24 @@
 /** Runs the recipe of the guide to presence as printed, with two seconds in place of five minutes. */
 import { deepEqual } from 'node:assert/strict';
 import { test } from 'node:test';
-import mqtt from 'mqtt';
 import { startPostgres } from '../../support/remotes/postgres.ts';
 import { startWebhook } from '../../support/remotes/webhook.ts';
+import { Site } from '../../support/site.ts';
 import { becomes, example, startFlowBroker } from './support/flow-broker.ts';
 
 test('A table of devices, and an alarm', async t => {
-  const [db, pager] = await Promise.all([startPostgres(), startWebhook()]);
-  t.after(() => Promise.all([db.close(), pager.close()]));
+  const site = new Site(t);
+  const db = site.own(await startPostgres());
+  const pager = site.own(await startWebhook());
   const block = example('presence.md', t.name, {
     'db.example': new URL(db.url).host,
     'pager.example': new URL(pager.url).host,
     'offlineDelaySeconds = 300': 'offlineDelaySeconds = 2',
   });
   await db.sql(block('sql'));
-  await using broker = await startFlowBroker(block('toml'));
-  const connect = async (clientId: string) => {
-    const client = await mqtt.connectAsync(broker.url, { clientId, reconnectPeriod: 0 });
-    t.after(() => client.end(true));
-    return client.on('error', () => {});
-  };
+  const broker = site.own(await startFlowBroker(block('toml')));
+  const connect = (clientId: string) =>
+    site.connectTo(broker.url, { clientId, protocolVersion: 4 });
   const rows = () =>
     db.sql(
       "select id, online::text, reason from devices where id <> 'test' and since > now() - interval '1 hour' order by id",

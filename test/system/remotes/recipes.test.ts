@@ -68,8 +68,7 @@ const tableRecipes = [
 
 describe('the recipes', { concurrency: 2 }, () => {
   test('A LoRaWAN uplink into Kafka', async t => {
-    const kafka = await startKafka();
-    t.after(kafka.close);
+    await using kafka = await startKafka();
     const block = example('recipes.md', t.name, { 'kafka.example': kafka.plainAddress });
     await using broker = await startFlowBroker(block('toml'));
     await broker.shell(block('sh'));
@@ -82,9 +81,8 @@ describe('the recipes', { concurrency: 2 }, () => {
   });
 
   for (const [heading, start, messagesOf, count, rows] of tableRecipes) {
-    test(heading, async t => {
-      const db = await start();
-      t.after(db.close);
+    test(heading, async () => {
+      await using db = await start();
       const host = start === startInflux ? 'influx.example' : 'db.example';
       const block = example('recipes.md', heading, { [host]: new URL(db.url).host });
       await db.sql(block('sql'));

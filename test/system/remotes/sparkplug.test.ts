@@ -2,12 +2,12 @@
 import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { type TestContext, test } from 'node:test';
+import { test } from 'node:test';
 import { eventually } from '@godwit/testkit';
-import { Program } from '@godwit/testkit/program';
+import { Fixture } from '@godwit/testkit/fixture';
 import { mavenClassPath } from '../../support/install.ts';
 import { startPostgres } from '../../support/remotes/postgres.ts';
-import { scratchFolder } from '../../support/remotes/server-process.ts';
+import { startOwned } from '../../support/start-owned.ts';
 import { becomes, example, startFlowBroker } from './support/flow-broker.ts';
 import { javaOptions } from './support/kafka.ts';
 
@@ -19,17 +19,20 @@ const java = [
 ];
 const kills = Number(process.env.KILLS ?? 2);
 
-async function startEdge(t: TestContext, url: string) {
-  const source = join(import.meta.dirname, 'support/edge-node.java');
-  const program = new Program('java', [...java, source, url.replace('mqtt', 'tcp')], { lifeMs: 0 });
-  const kill = (): void => void program.process.kill('SIGKILL');
-  t.after(kill);
-  const births = (): number => program.output.match(/^born$/gm)?.length ?? 0;
-  const bornAfter = (count: number): Promise<void> =>
-    eventually(() => assert.ok(births() > count, program.output));
-  await bornAfter(0);
-  const tell = (command: string): void => void program.process.stdin!.write(`${command}\n`);
-  return { program, kill, births, bornAfter, tell };
+function startEdge(url: string) {
+  return startOwned(async fixture => {
+    const source = join(import.meta.dirname, 'support/edge-node.java');
+    const program = fixture.spawn('java', [...java, source, url.replace('mqtt', 'tcp')], {
+      lifeMs: 0,
+    });
+    const kill = (): Promise<void> => program.stop();
+    const births = (): number => program.output.match(/^born$/gm)?.length ?? 0;
+    const bornAfter = (count: number): Promise<void> =>
+      eventually(() => assert.ok(births() > count, program.output));
+    await bornAfter(0);
+    const tell = (command: string): void => void program.process.stdin!.write(`${command}\n`);
+    return { program, kill, births, bornAfter, tell };
+  });
 }
 
 /** Keeps all digits of long whole numbers. */
@@ -39,7 +42,7 @@ function parseExactly(json: string): unknown {
   );
 }
 
-test("every data type has Tahu's value, and is stale after the node's death", async t => {
+test("every data type has Tahu's value, and is stale after the node's death", async () => {
   await using broker = await startFlowBroker(`
     [[flows]]
     name = "tags"
@@ -49,7 +52,7 @@ test("every data type has Tahu's value, and is stale after the node's death", as
     to = "tag/{payload.metric}"
     payload = '[payload.type, payload.stale ? "stale" : payload.value]'`);
   const lines = await broker.subscribe('tag/#');
-  const edge = await startEdge(t, broker.url);
+  await using edge = await startEdge(broker.url);
   edge.tell('types');
   await eventually(() => assert.match(edge.program.output, /^values .*\n/m));
   const printed = /^values (.*)/m.exec(edge.program.output)![1];
@@ -64,7 +67,7 @@ test("every data type has Tahu's value, and is stale after the node's death", as
       .map(line => line.slice(4).split(/ (.*)/s))
       .map(([name, json]) => [name, parseExactly(json)]);
   await becomes(got, [...expected, ...expected]);
-  edge.kill();
+  await edge.kill();
   const stale = expected.map(([name, [type]]) => [name, [type, 'stale']]);
   await becomes(got, [...expected, ...expected, ...stale]);
 });
@@ -73,12 +76,12 @@ for (const [way, start, key] of [
   ['the certificates of other homes', '[sparkplug]\naware = true\n[threads]\nhomes = 3', ''],
   ['a rebirth', '', 'rebirth = true'],
 ]) {
-  test(`a flow that starts after the births gets its names from ${way}`, async t => {
+  test(`a flow that starts after the births gets its names from ${way}`, async () => {
     const other = '[[flows]]\nname = "other"\nfrom = "a"\nto = "b"';
     await using broker = await startFlowBroker(`${start}\n${other}\n`);
     const lines = await broker.subscribe('tag/#');
     await broker.subscribe('spBv1.0/+/DBIRTH/#');
-    const edge = await startEdge(t, broker.url);
+    await using edge = await startEdge(broker.url);
     await eventually(() => assert.equal(lines.length, 1));
     const flow = `[[flows]]\nname = "tags"\nfrom = "spBv1.0/#"\ndecode = "sparkplug"\n${key}
       to = "tag/{payload.metric}"\npayload = "payload.value"\nwhen = 'payload.device == "press"'`;
@@ -93,24 +96,23 @@ for (const [way, start, key] of [
   });
 }
 
-test("the guide's example: from an edge node to a table", async t => {
-  const db = await startPostgres();
-  t.after(db.close);
+test("the guide's example: from an edge node to a table", async () => {
+  await using db = await startPostgres();
   const block = example('sparkplug.md', 'From an edge node to a table', {
     'db.example': new URL(db.url).host,
   });
   await db.sql(block('sql'));
   await using broker = await startFlowBroker(block('toml'));
-  const source = join(scratchFolder(), 'Edge.java');
+  await using fixture = new Fixture();
+  const source = join(fixture.folder, 'Edge.java');
   writeFileSync(source, block('java').replace('1883', new URL(broker.url).port));
-  const edge = new Program('java', [...java, source]);
+  const edge = fixture.spawn('java', [...java, source]);
   assert.equal((await edge.outcome).code, 0, edge.output);
   await becomes(() => db.sql(block('sql', 1)), block('text').split('\n'));
 });
 
-test(`no wrong name and no double row in ${kills} kills, with backlogs and changing aliases`, async t => {
-  const db = await startPostgres();
-  t.after(db.close);
+test(`no wrong name and no double row in ${kills} kills, with backlogs and changing aliases`, async () => {
+  await using db = await startPostgres();
   await db.sql('create table tags (metric text, value bigint)');
   await using broker = await startFlowBroker(`
     [remotes.db]
@@ -127,7 +129,7 @@ test(`no wrong name and no double row in ${kills} kills, with backlogs and chang
     fetch(`http://127.0.0.1:${broker.adminPort}/api/v1/flows/rows/${action}`, { method: 'POST' });
   const count = async (what: string): Promise<number> =>
     Number((await db.sql(`select ${what} from tags`))[0]);
-  const edge = await startEdge(t, broker.url);
+  await using edge = await startEdge(broker.url);
   edge.tell('count');
   for (let round = 0; round < kills; round += 1) {
     const rows = await count('count(*)');
@@ -147,7 +149,7 @@ test(`no wrong name and no double row in ${kills} kills, with backlogs and chang
     await edge.bornAfter(births);
     if (isPaused) assert.ok((await steer('resume')).ok);
   }
-  edge.kill();
+  await edge.kill();
   await broker.until(flow => flow.waitingMessages === 0);
   const found = {
     wrongNames: await db.sql("select * from tags where metric != 'm' || value % 10"),

@@ -204,9 +204,8 @@ describe('a value arrives as it was sent, or not at all', { concurrency: 2 }, ()
     ['PostgreSQL', startPostgres, postgres],
     ['MariaDB', startMariadb, mariadb],
   ] as const) {
-    test(name, async t => {
-      const db = await start();
-      t.after(db.close);
+    test(name, async () => {
+      await using db = await start();
       await db.sql(
         `create table cells (n int, ${columns.map(([, type], at) => `c${at} ${type}`)})`,
       );
@@ -221,9 +220,8 @@ describe('a value arrives as it was sent, or not at all', { concurrency: 2 }, ()
     });
   }
 
-  test('InfluxDB', async t => {
-    const db = await startInflux();
-    t.after(db.close);
+  test('InfluxDB', async () => {
+    await using db = await startInflux();
     await db.sql('create database home');
     // The first point fixes the type of a field.
     await db.write('m1 v=0\nm2 v=""\nm3 v=0i');

@@ -3,7 +3,6 @@ import assert from 'node:assert/strict';
 import {
   cpSync,
   mkdirSync,
-  mkdtempSync,
   readdirSync,
   readFileSync,
   rmSync,
@@ -11,10 +10,8 @@ import {
   truncateSync,
   writeFileSync,
 } from 'node:fs';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, before, test } from 'node:test';
-import { readConfig } from '@godwit/server';
 import {
   backupStore,
   inspectStore,
@@ -22,14 +19,14 @@ import {
   restoreStore,
   verifyStore,
 } from '@godwit/server/data';
-import { startServer } from '@godwit/server/threads';
 import { openEngine } from '@godwit/storage-local';
 import { nativeMissing } from '@godwit/transport-linux';
 import mqtt from 'mqtt';
+import { Site } from '../../support/site.ts';
 
 const skip = nativeMissing() ?? false;
-const folder = mkdtempSync(join(tmpdir(), 'godwit-backup-'));
-const at = (name: string): string => join(folder, name);
+const site = new Site({ after });
+const at = (name: string): string => site.path(name);
 const ids = Array.from({ length: 8 }, (_, index) => `device-${index}`);
 const lasting = { clean: false, reconnectPeriod: 0 };
 
@@ -39,14 +36,10 @@ async function serving<T>(
   use: (url: string) => Promise<T>,
 ): Promise<T> {
   const toml = `[threads]\nhomes = ${homes}\n[[listeners]]\nport = 0\n[storage]\ndataDir = "${at(name)}"`;
-  writeFileSync(at('godwit.toml'), toml);
-  const loaded = await readConfig({ file: at('godwit.toml'), set: ['limits.loopDelayMaxMs=0'] });
-  const server = await startServer(loaded, { write() {} });
-  try {
-    return await use(server.urls[0]);
-  } finally {
-    await server.close();
-  }
+  const { urls } = await site.startWith(site.write('godwit.toml', toml), [
+    'limits.loopDelayMaxMs=0',
+  ]);
+  return use(urls[0]).finally(() => site.stop());
 }
 
 /** How many of the devices get their stored message before a new one. */
@@ -82,13 +75,12 @@ before(async () => {
     }
   });
   await serving('data', 2, async url => {
-    const sender = await mqtt.connectAsync(url);
+    const sender = await site.connectTo(url, { protocolVersion: 4 });
     await sender.publishAsync('t', 'stored', { qos: 1 });
     await sender.endAsync();
   });
   await backupStore(at('data'), at('backup'));
 });
-after(() => rmSync(folder, { recursive: true }));
 
 const faults: Record<string, (file: string) => void> = {
   missing: file => rmSync(file),

@@ -14,7 +14,7 @@ import {
   repairStore,
   restoreStore,
 } from '@godwit/server/data';
-import { Program } from '@godwit/testkit/program';
+import { Fixture } from '@godwit/testkit/fixture';
 import { mqttJs } from '../../support/mqtt-js.ts';
 import { Site } from '../../support/site.ts';
 import { payloadsOf, threadTest } from '../../support/threads.ts';
@@ -34,13 +34,10 @@ async function killWhileMoving(site: Site, homes: number, writes: number): Promi
     if (name === 'homes.json') seen += 1;
     if (seen === writes) written.resolve();
   });
-  const broker = new Program(process.execPath, [launcher, ...args]);
-  try {
-    await Promise.race([written.promise, broker.line(/listening on/)]);
-  } finally {
-    watcher.close();
-    await broker.stop('SIGKILL');
-  }
+  await using fixture = new Fixture();
+  fixture.own(watcher);
+  const broker = fixture.spawn(process.execPath, [launcher, ...args]);
+  await Promise.race([written.promise, broker.line(/listening on/)]);
 }
 
 test('data under a changing number of homes', { ...threadTest, timeout: 600_000 }, async t => {

@@ -1,21 +1,21 @@
 /** Trials of starting a cluster, of moving data in and out, and of what its nodes tell. */
 import { deepEqual, equal, match, ok, rejects } from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
+import { randomUUID } from 'node:crypto';
 import { once } from 'node:events';
 import {
   appendFileSync,
   copyFileSync,
-  mkdtempSync,
+  mkdirSync,
   readFileSync,
   renameSync,
-  rmSync,
   writeFileSync,
 } from 'node:fs';
 import { connect } from 'node:net';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { NatsLogs } from '@godwit/cluster-nats';
 import { systemClock as clock } from '@godwit/runtime';
+import { Fixture } from '@godwit/testkit/fixture';
 import { testCertificates } from '@godwit/transport/test-certificates';
 import { type Machine, token } from '../machine.ts';
 import { clientOf, until } from '../site.ts';
@@ -49,7 +49,8 @@ function certifyByManual(...machines: Machine[]): void {
   const nodes = machines.map(({ name, serverHost }) =>
     node.replace(/\ba\b/g, name).replace('10.0.0.1', serverHost),
   );
-  const cwd = mkdtempSync(machines[0].path('authority-'));
+  const cwd = machines[0].path(`authority-${randomUUID()}`);
+  mkdirSync(cwd);
   execFileSync('sh', ['-ec', authority + nodes.join('')], { cwd, stdio: 'pipe' });
   for (const machine of machines) {
     copyFileSync(join(cwd, 'ca.pem'), machine.path('ca.pem'));
@@ -97,13 +98,13 @@ export const setupTrials: Trials = {
 
   async refusals(site) {
     const [a, b, c] = site.machines;
-    const temporary = mkdtempSync(join(tmpdir(), 'godwit-nats-'));
+    const temporary = site.own(new Fixture()).folder;
+    site.defer(() => c.server.stop());
     const undo = c.edit('nats.conf', 'sync_interval: always', '');
     c.edit('nats.conf', c.path('nats'), temporary);
     c.server.start();
     await expectRefusal(c, /answers before it has synced.*in the temporary folder/s);
     await c.server.stop();
-    rmSync(temporary, { recursive: true });
     undo();
     for (const service of [a.server, b.server, c.server, a.node, b.node]) service.start();
     await Promise.all([site.served(a), site.served(b)]);

@@ -7,13 +7,9 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { eventually } from '@godwit/testkit';
 import mqtt from 'mqtt';
-import {
-  accepts,
-  ServerProcess,
-  scratchFolder,
-  stablePort,
-} from '../../../support/remotes/server-process.ts';
+import { accepts, ServerProcess, stablePort } from '../../../support/remotes/server-process.ts';
 import { password, range } from '../../../support/remotes/test-remote.ts';
+import { startOwned } from '../../../support/start-owned.ts';
 
 const root = join(import.meta.dirname, '../../../..');
 
@@ -49,74 +45,74 @@ export function example(
  * @param toml every file below /etc/godwit that it names holds the test servers' password
  * @param caFile a certificate that the process trusts like those of the system
  */
-export async function startFlowBroker(toml: string, caFile?: string) {
-  const [folder, port, adminPort] = [scratchFolder(), await stablePort(), await stablePort()];
-  const [configFile, secretFile] = [join(folder, 'godwit.toml'), join(folder, 'secret')];
-  const base = `[storage]\ndataDir = "${folder}/data"\n[admin]\nrequestsPerSecondMax = 1000\n`;
-  writeFileSync(secretFile, `${password}\n`, { mode: 0o600 });
-  writeFileSync(configFile, base + toml.replace(/\/etc\/godwit\/[\w.]+/g, secretFile));
-  const flows = async (): Promise<FlowStatus[]> => {
-    const response = await fetch(`http://127.0.0.1:${adminPort}/api/v1/flows`);
-    assert.equal(response.status, 200);
-    const { items } = (await response.json()) as { items: FlowStatus[] };
-    assert.ok(items.length > 0, 'the flows have not started');
-    return items;
-  };
-  const serve = ['serve', '--config', configFile, '--port', `${port}`, '--admin', `${adminPort}`];
-  const server = await new ServerProcess(
-    [process.execPath, join(root, 'packages/cli/bin/godwit.js'), ...serve],
-    () => accepts(port).then(flows),
-    { env: { ...process.env, NODE_EXTRA_CA_CERTS: caFile } },
-  ).start();
-  const url = `mqtt://127.0.0.1:${port}`;
-  const client = await mqtt.connectAsync(url, {
-    clientId: 'test',
-    clean: false,
-    reconnectPeriod: 100,
-  });
-  client.on('error', () => {});
-  /** Waits until every flow meets the condition. */
-  const until = (condition: (flow: FlowStatus) => boolean): Promise<void> =>
-    eventually(async () => {
-      const all = await flows();
-      assert.ok(all.every(condition), `${JSON.stringify(all)}\n${server.output.slice(-2000)}`);
+export function startFlowBroker(toml: string, caFile?: string) {
+  return startOwned(async fixture => {
+    const [folder, port, adminPort] = [fixture.folder, await stablePort(), await stablePort()];
+    const [configFile, secretFile] = [join(folder, 'godwit.toml'), join(folder, 'secret')];
+    const base = `[storage]\ndataDir = "${folder}/data"\n[admin]\nrequestsPerSecondMax = 1000\n`;
+    writeFileSync(secretFile, `${password}\n`, { mode: 0o600 });
+    writeFileSync(configFile, base + toml.replace(/\/etc\/godwit\/[\w.]+/g, secretFile));
+    const flows = async (): Promise<FlowStatus[]> => {
+      const response = await fetch(`http://127.0.0.1:${adminPort}/api/v1/flows`);
+      assert.equal(response.status, 200);
+      const { items } = (await response.json()) as { items: FlowStatus[] };
+      assert.ok(items.length > 0, 'the flows have not started');
+      return items;
+    };
+    const serve = ['serve', '--config', configFile, '--port', `${port}`, '--admin', `${adminPort}`];
+    const server = await new ServerProcess(
+      fixture,
+      [process.execPath, join(root, 'packages/cli/bin/godwit.js'), ...serve],
+      () => accepts(port).then(flows),
+      { env: { ...process.env, NODE_EXTRA_CA_CERTS: caFile } },
+    ).start();
+    const url = `mqtt://127.0.0.1:${port}`;
+    const client = await mqtt.connectAsync(url, {
+      clientId: 'test',
+      clean: false,
+      reconnectPeriod: 100,
     });
-  return {
-    url,
-    client,
-    adminPort,
-    server,
-    configFile,
-    flows,
-    until,
-    untilFlowing: () => until(flow => flow.state === 'flowing'),
-    publish: (topic: string, payload: string, retain = false) =>
-      client.publishAsync(topic, payload, { qos: 1, retain }),
-    /** Runs commands in which `godwit pub` reaches this broker. */
-    shell: (commands: string) =>
-      promisify(execFile)(
-        'sh',
-        ['-ec', `godwit() { "$NODE" "$GODWIT" "$@" -h 127.0.0.1 -p ${port}; }\n${commands}`],
-        {
-          env: {
-            ...process.env,
-            NODE: process.execPath,
-            GODWIT: join(root, 'packages/cli/bin/godwit.js'),
+    fixture.defer(() => client.end(true));
+    client.on('error', () => {});
+    /** Waits until every flow meets the condition. */
+    const until = (condition: (flow: FlowStatus) => boolean): Promise<void> =>
+      eventually(async () => {
+        const all = await flows();
+        assert.ok(all.every(condition), `${JSON.stringify(all)}\n${server.output.slice(-2000)}`);
+      });
+    return {
+      url,
+      client,
+      adminPort,
+      server,
+      configFile,
+      flows,
+      until,
+      untilFlowing: () => until(flow => flow.state === 'flowing'),
+      publish: (topic: string, payload: string, retain = false) =>
+        client.publishAsync(topic, payload, { qos: 1, retain }),
+      /** Runs commands in which `godwit pub` reaches this broker. */
+      shell: (commands: string) =>
+        promisify(execFile)(
+          'sh',
+          ['-ec', `godwit() { "$NODE" "$GODWIT" "$@" -h 127.0.0.1 -p ${port}; }\n${commands}`],
+          {
+            env: {
+              ...process.env,
+              NODE: process.execPath,
+              GODWIT: join(root, 'packages/cli/bin/godwit.js'),
+            },
           },
-        },
-      ),
-    /** Subscribes in a persistent session. Returns a list that grows by `TOPIC PAYLOAD` lines. */
-    async subscribe(filter: string): Promise<string[]> {
-      const lines: string[] = [];
-      client.on('message', (topic, payload) => lines.push(`${topic} ${payload}`));
-      await client.subscribeAsync(filter, { qos: 1 });
-      return lines;
-    },
-    async [Symbol.asyncDispose](): Promise<void> {
-      client.end(true);
-      await server.kill();
-    },
-  };
+        ),
+      /** Subscribes in a persistent session. Returns a list that grows by `TOPIC PAYLOAD` lines. */
+      async subscribe(filter: string): Promise<string[]> {
+        const lines: string[] = [];
+        client.on('message', (topic, payload) => lines.push(`${topic} ${payload}`));
+        await client.subscribeAsync(filter, { qos: 1 });
+        return lines;
+      },
+    };
+  });
 }
 
 /**

@@ -8,13 +8,9 @@ import { eventually } from '@godwit/testkit';
 import { Admin, Consumer, type Message, Producer } from '@platformatic/kafka';
 import { mavenClassPath } from '../../../support/install.ts';
 import { makeCertificate } from '../../../support/remotes/certificate.ts';
-import {
-  accepts,
-  ServerProcess,
-  scratchFolder,
-  stablePort,
-} from '../../../support/remotes/server-process.ts';
+import { accepts, ServerProcess, stablePort } from '../../../support/remotes/server-process.ts';
 import { lacks, password, type RemoteUnderTest } from '../../../support/remotes/test-remote.ts';
+import { startOwned } from '../../../support/start-owned.ts';
 
 export type Kafka = Awaited<ReturnType<typeof startKafka>>;
 
@@ -34,16 +30,17 @@ export const kafkaUnderTest: RemoteUnderTest = {
   start: startKafka,
 };
 
-export async function startKafka() {
-  const java = [...javaOptions, '-cp', mavenClassPath('org.apache.kafka:kafka_2.13:4.1.0')];
-  const folder = scratchFolder();
-  const certificate = makeCertificate(folder);
-  const [plain, sasl, tls, controller] = await Promise.all([1, 2, 3, 4].map(stablePort));
-  const security = 'org.apache.kafka.common.security';
-  writeFileSync(join(folder, 'keys.pem'), certificate.key + certificate.cert);
-  writeFileSync(
-    join(folder, 'kafka.properties'),
-    `process.roles=broker,controller
+export function startKafka() {
+  return startOwned(async fixture => {
+    const java = [...javaOptions, '-cp', mavenClassPath('org.apache.kafka:kafka_2.13:4.1.0')];
+    const { folder } = fixture;
+    const certificate = makeCertificate(folder);
+    const [plain, sasl, tls, controller] = await Promise.all([1, 2, 3, 4].map(stablePort));
+    const security = 'org.apache.kafka.common.security';
+    writeFileSync(join(folder, 'keys.pem'), certificate.key + certificate.cert);
+    writeFileSync(
+      join(folder, 'kafka.properties'),
+      `process.roles=broker,controller
 node.id=1
 log.dirs=data
 controller.quorum.voters=1@127.0.0.1:${controller}
@@ -66,40 +63,42 @@ broker.heartbeat.interval.ms=500
 broker.session.timeout.ms=4000
 log.cleaner.enable=false
 `,
-  );
-  const format = 'kafka.tools.StorageTool format -t Z29kd2l0LXRlc3RzLTAwMQ -c kafka.properties -S';
-  const user = `SCRAM-SHA-512=[name=godwit,password=${password}]`;
-  await promisify(execFile)('java', [...java, ...format.split(' '), user], { cwd: folder });
-  const server = await new ServerProcess(
-    ['java', ...java, 'kafka.Kafka', 'kafka.properties'],
-    () => Promise.all([plain, sasl, tls].map(accepts)),
-    { cwd: folder },
-  ).start();
-  const { createTopic, setPartitions, messages, produce } = kafkaClient(plain);
-  return {
-    url: `kafka://127.0.0.1:${sasl}`,
-    tlsUrl: `kafkas://127.0.0.1:${tls}`,
-    plainAddress: `127.0.0.1:${plain}`,
-    username: 'godwit',
-    password,
-    certificate,
-    server,
-    messages,
-    produce,
-    setPartitions,
-    async target(place: string) {
-      await createTopic(place);
-      return {
-        place,
-        stored: async () => (await messages(place)).map(({ value }) => String(value)),
-      };
-    },
-    async source(place: string) {
-      await createTopic(place);
-      return { place, send: (payloads: string[]) => produce(place, 'key', payloads) };
-    },
-    close: () => server.kill(),
-  };
+    );
+    const format =
+      'kafka.tools.StorageTool format -t Z29kd2l0LXRlc3RzLTAwMQ -c kafka.properties -S';
+    const user = `SCRAM-SHA-512=[name=godwit,password=${password}]`;
+    await promisify(execFile)('java', [...java, ...format.split(' '), user], { cwd: folder });
+    const server = await new ServerProcess(
+      fixture,
+      ['java', ...java, 'kafka.Kafka', 'kafka.properties'],
+      () => Promise.all([plain, sasl, tls].map(accepts)),
+      { cwd: folder },
+    ).start();
+    const { createTopic, setPartitions, messages, produce } = kafkaClient(plain);
+    return {
+      url: `kafka://127.0.0.1:${sasl}`,
+      tlsUrl: `kafkas://127.0.0.1:${tls}`,
+      plainAddress: `127.0.0.1:${plain}`,
+      username: 'godwit',
+      password,
+      certificate,
+      server,
+      messages,
+      produce,
+      setPartitions,
+      async target(place: string) {
+        await createTopic(place);
+        return {
+          place,
+          stored: async () => (await messages(place)).map(({ value }) => String(value)),
+        };
+      },
+      async source(place: string) {
+        await createTopic(place);
+        return { place, send: (payloads: string[]) => produce(place, 'key', payloads) };
+      },
+    };
+  });
 }
 
 function kafkaClient(plain: number) {

@@ -5,13 +5,9 @@ import { existsSync, mkdirSync, readdirSync, writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { promisify } from 'node:util';
 import { condaPrograms } from '../../../support/install.ts';
-import {
-  accepts,
-  ServerProcess,
-  scratchFolder,
-  stablePort,
-} from '../../../support/remotes/server-process.ts';
+import { accepts, ServerProcess, stablePort } from '../../../support/remotes/server-process.ts';
 import { lacks, password, type RemoteUnderTest } from '../../../support/remotes/test-remote.ts';
+import { startOwned } from '../../../support/start-owned.ts';
 
 export type S3 = Awaited<ReturnType<typeof startS3>>;
 
@@ -34,75 +30,79 @@ export async function duckdb(sql: string): Promise<Record<string, unknown>[]> {
   return JSON.parse(stdout || '[]');
 }
 
-export async function startS3() {
-  const weed = [join(condaPrograms('seaweedfs=4.18'), 'weed'), '-logtostderr'];
-  const cwd = scratchFolder();
-  const [port, filerPort] = [await stablePort(), await stablePort()];
-  const filerGrpcPort = await stablePort();
-  const filer = `http://127.0.0.1:${filerPort}`;
-  const flags = (values: object): string[] =>
-    Object.entries(values).map(([name, value]) => `-${name}=${value}`);
-  const storeFlags = flags({
-    ip: '127.0.0.1',
-    dir: cwd,
-    filer: true,
-    'master.telemetry': false,
-    'master.peers': 'none',
-    'master.volumeSizeLimitMB': 64,
-    'master.port': await stablePort(),
-    'master.port.grpc': await stablePort(),
-    'volume.port': await stablePort(),
-    'volume.port.grpc': await stablePort(),
-    'volume.max': 32,
-    'volume.minFreeSpace': '10MiB',
-    'filer.port': filerPort,
-    'filer.port.grpc': filerGrpcPort,
-    'filer.localSocket': 'filer.sock',
+export function startS3() {
+  return startOwned(async fixture => {
+    const weed = [join(condaPrograms('seaweedfs=4.18'), 'weed'), '-logtostderr'];
+    const cwd = fixture.folder;
+    const [port, filerPort] = [await stablePort(), await stablePort()];
+    const filerGrpcPort = await stablePort();
+    const filer = `http://127.0.0.1:${filerPort}`;
+    const flags = (values: object): string[] =>
+      Object.entries(values).map(([name, value]) => `-${name}=${value}`);
+    const storeFlags = flags({
+      ip: '127.0.0.1',
+      dir: cwd,
+      filer: true,
+      'master.telemetry': false,
+      'master.peers': 'none',
+      'master.volumeSizeLimitMB': 64,
+      'master.port': await stablePort(),
+      'master.port.grpc': await stablePort(),
+      'volume.port': await stablePort(),
+      'volume.port.grpc': await stablePort(),
+      'volume.max': 32,
+      'volume.minFreeSpace': '10MiB',
+      'filer.port': filerPort,
+      'filer.port.grpc': filerGrpcPort,
+      'filer.localSocket': 'filer.sock',
+    });
+    const createBucket = async (): Promise<void> =>
+      assert.ok((await fetch(`${filer}/buckets/lake/ready`, { method: 'PUT', body: 'yes' })).ok);
+    await new ServerProcess(fixture, [...weed, 'server', ...storeFlags], createBucket, {
+      cwd,
+    }).start();
+    const identity = {
+      name: 'godwit',
+      credentials: [{ accessKey: 'godwit', secretKey: password }],
+      actions: ['Read', 'Write', 'List'],
+    };
+    writeFileSync(join(cwd, 's3.json'), JSON.stringify({ identities: [identity] }));
+    const gatewayFlags = flags({
+      'ip.bind': '127.0.0.1',
+      port,
+      'port.grpc': await stablePort(),
+      'port.iceberg': 0,
+      filer: `127.0.0.1:${filerPort}.${filerGrpcPort}`,
+      config: 's3.json',
+      localSocket: 's3.sock',
+    });
+    const server = await new ServerProcess(
+      fixture,
+      [...weed, 's3', ...gatewayFlags],
+      () => accepts(port),
+      { cwd },
+    ).start();
+    const download = downloader(filer, cwd);
+    const endpoint = `http://127.0.0.1:${port}`;
+    return {
+      url: `s3://lake/plant?format=parquet&seconds=1&endpoint=${endpoint}`,
+      username: 'godwit',
+      password,
+      endpoint,
+      server,
+      download,
+      target: async (place: string) => ({
+        place,
+        async stored(): Promise<string[]> {
+          const folder = await download(`plant/${place}`);
+          if (readdirSync(folder).length === 0) return [];
+          return (await duckdb(`select payload from '${folder}/*.parquet'`)).map(row =>
+            String(row.payload),
+          );
+        },
+      }),
+    };
   });
-  const createBucket = async (): Promise<void> =>
-    assert.ok((await fetch(`${filer}/buckets/lake/ready`, { method: 'PUT', body: 'yes' })).ok);
-  const store = await new ServerProcess([...weed, 'server', ...storeFlags], createBucket, {
-    cwd,
-  }).start();
-  const identity = {
-    name: 'godwit',
-    credentials: [{ accessKey: 'godwit', secretKey: password }],
-    actions: ['Read', 'Write', 'List'],
-  };
-  writeFileSync(join(cwd, 's3.json'), JSON.stringify({ identities: [identity] }));
-  const gatewayFlags = flags({
-    'ip.bind': '127.0.0.1',
-    port,
-    'port.grpc': await stablePort(),
-    'port.iceberg': 0,
-    filer: `127.0.0.1:${filerPort}.${filerGrpcPort}`,
-    config: 's3.json',
-    localSocket: 's3.sock',
-  });
-  const server = await new ServerProcess([...weed, 's3', ...gatewayFlags], () => accepts(port), {
-    cwd,
-  }).start();
-  const download = downloader(filer, cwd);
-  const endpoint = `http://127.0.0.1:${port}`;
-  return {
-    url: `s3://lake/plant?format=parquet&seconds=1&endpoint=${endpoint}`,
-    username: 'godwit',
-    password,
-    endpoint,
-    server,
-    download,
-    target: async (place: string) => ({
-      place,
-      async stored(): Promise<string[]> {
-        const folder = await download(`plant/${place}`);
-        if (readdirSync(folder).length === 0) return [];
-        return (await duckdb(`select payload from '${folder}/*.parquet'`)).map(row =>
-          String(row.payload),
-        );
-      },
-    }),
-    close: () => Promise.all([server.kill(), store.kill()]),
-  };
 }
 
 function downloader(filer: string, cwd: string) {
