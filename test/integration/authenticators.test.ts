@@ -11,6 +11,7 @@ import { PacketType } from '@godwit/protocol';
 import { systemClock } from '@godwit/runtime';
 import { type Config, defaultConfig, type Server } from '@godwit/server';
 import { RawClient, VirtualClock } from '@godwit/testkit';
+import { Fixture } from '@godwit/testkit/fixture';
 import { run } from '@godwit/testkit/program';
 import { connectTcp } from '@godwit/transport/node';
 import {
@@ -19,7 +20,7 @@ import {
   testCertificates,
 } from '@godwit/transport/test-certificates';
 import { connectAsync, type MqttClient } from 'mqtt';
-import { deadlineMs, suiteMs } from '../support/inbox.ts';
+import { suiteMs } from '../support/inbox.ts';
 import { skipWhereMissing } from '../support/installed.ts';
 import { listenLocally } from '../support/listen-locally.ts';
 import { mosquittoClients } from '../support/mosquitto-clients.ts';
@@ -57,23 +58,21 @@ suite('authenticators', { timeout: suiteMs }, () => {
     { type: 'jwt', onError: 'refuse', keyFile: site.path('key'), leewaySeconds: 0 },
   ];
 
-  /** Starts a server whose tokens expire only when the test advances `time`. */
-  async function servedWithJwt(t: TestContext): Promise<{ server: Server; time: VirtualClock }> {
+  /** Access control uses the system clock, whatever clock the server is given, so this mocks it. */
+  function stopTime(t: TestContext): VirtualClock {
     const time = new VirtualClock();
-    // The JWT authenticator reads the date from the system, whatever clock the server has.
-    t.mock.method(Date, 'now', () => time.wallMs());
-    const server = await site.serveConfig(
-      {
-        log: { level: 'debug', format: 'json' },
-        authenticators: jwt(),
-      },
-      { ...time, defer: systemClock.defer },
-    );
-    return { server, time };
+    const [wallMs, monotonicMs] = [systemClock.wallMs(), systemClock.monotonicMs()];
+    const startMs = time.monotonicMs();
+    const passedMs = (): number => time.monotonicMs() - startMs;
+    t.mock.method(systemClock, 'wallMs', () => wallMs + passedMs());
+    t.mock.method(systemClock, 'monotonicMs', () => monotonicMs + passedMs());
+    t.mock.method(systemClock, 'after', time.after);
+    new Fixture(t).defer(() => site.stop());
+    return time;
   }
 
   test('a token lets in until it is over, and says what its client may do', async t => {
-    const { server, time } = await servedWithJwt(t);
+    const server = await served({ authenticators: jwt() });
     // biome-ignore lint/suspicious/noTemplateCurlyInString: a variable of a rule
     const acl = [{ allow: ['publish', 'subscribe'], topics: ['at/${site}/#'] }];
     const one = await client(server, 'x', token(60, { acl, site: 'berlin' }));
@@ -81,6 +80,7 @@ suite('authenticators', { timeout: suiteMs }, () => {
     await rejects(one.publishAsync('at/rome/x', 'x', { qos: 1 }), { code: 0x87 });
     await one.endAsync();
     await rejects(client(server, 'x', token(-1)), { code: 0x86 });
+    const time = stopTime(t);
     const short = await client(server, 'x', token(2));
     const code = new Promise(resolve => {
       short.once('disconnect', ({ reasonCode }) => resolve(reasonCode));
@@ -90,7 +90,8 @@ suite('authenticators', { timeout: suiteMs }, () => {
   });
 
   test('a token that is renewed in time keeps its client connected', async t => {
-    const { server, time } = await servedWithJwt(t);
+    const server = await served({ authenticators: jwt() });
+    const time = stopTime(t);
     const { hostname, port } = new URL(server.urls[0]);
     const stream = await connectTcp({ host: hostname, port: Number(port) });
     const raw = new RawClient(stream, { clock: systemClock });
@@ -106,7 +107,7 @@ suite('authenticators', { timeout: suiteMs }, () => {
     await time.advance(2_500);
     await raw.expectNothing();
     await time.advance(1_500);
-    await raw.expect({ type: PacketType.disconnect, reasonCode: 0xa0 }, { timeoutMs: deadlineMs });
+    await raw.expect({ type: PacketType.disconnect, reasonCode: 0xa0 });
     raw.stream.destroy();
   });
 

@@ -1,7 +1,6 @@
 /** A server in a temporary folder, with MQTT.js clients and the `godwit` command, for one test. */
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
-import type { Clock } from '@godwit/runtime';
 import { type Config, defaultConfig, readConfig, Server } from '@godwit/server';
 import { type RunningServer, startServer } from '@godwit/server/threads';
 import { Fixture } from '@godwit/testkit/fixture';
@@ -54,10 +53,10 @@ export class Site extends Fixture {
   }
 
   /** Stops the previous server, and starts one without threads from the defaults and `changes`. */
-  serveConfig(changes: Partial<Config>, clock?: Clock): Promise<Server> {
+  serveConfig(changes: Partial<Config>): Promise<Server> {
     const listeners = [{ ...defaultConfig.listeners[0], port: 0 }];
     return this.#replace(stream =>
-      Server.start({ ...defaultConfig, listeners, ...changes }, stream, clock),
+      Server.start({ ...defaultConfig, listeners, ...changes }, stream),
     );
   }
 
