@@ -18,6 +18,8 @@ import { Fixture } from '@godwit/testkit/fixture';
 import { type ByteStream, memoryPair } from '@godwit/transport';
 import type { Client } from '../client.ts';
 import { createClient } from '../connect.ts';
+// This changes the whole process, so tests must not depend on an earlier file to load it.
+import '../explain.ts';
 import type { Transport } from '../network/transport.ts';
 import type { ClientOptions } from '../options/options.ts';
 
