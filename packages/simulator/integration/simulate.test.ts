@@ -9,7 +9,7 @@ import { SimulatorThread } from './simulator-thread.ts';
 
 const steps = 200;
 /** About a minute's worth. */
-const seeds = 45;
+const seeds = 60;
 /** Seeds within which every deliberate fault has to be found. */
 const seedsToFind = 100;
 

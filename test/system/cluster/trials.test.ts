@@ -9,6 +9,7 @@ const names = [
   'each-kill',
   'homes-kill-and-resize',
   'homes-clients-and-flows',
+  'homes-backup',
   'homes-one-view',
   'log-contract',
   'move-in-and-out',
