@@ -10,7 +10,7 @@ import { connect } from 'node:tls';
 import { PacketType } from '@godwit/protocol';
 import { systemClock } from '@godwit/runtime';
 import { type Config, defaultConfig, type Server } from '@godwit/server';
-import { RawClient, VirtualClock } from '@godwit/testkit';
+import { onRealTime, RawClient, VirtualClock } from '@godwit/testkit';
 import { Fixture } from '@godwit/testkit/fixture';
 import { run } from '@godwit/testkit/program';
 import { connectTcp } from '@godwit/transport/node';
@@ -94,7 +94,7 @@ suite('authenticators', { timeout: suiteMs }, () => {
     const time = stopTime(t);
     const { hostname, port } = new URL(server.urls[0]);
     const stream = await connectTcp({ host: hostname, port: Number(port) });
-    const raw = new RawClient(stream, { clock: systemClock });
+    const raw = new RawClient(stream, onRealTime);
     const properties = (seconds: number): object => {
       return {
         authenticationMethod: 'JWT',

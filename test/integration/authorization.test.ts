@@ -6,9 +6,8 @@ import { after, before, suite, test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { PacketType } from '@godwit/protocol';
-import { systemClock } from '@godwit/runtime';
 import { type Config, defaultConfig, type Server } from '@godwit/server';
-import { RawClient } from '@godwit/testkit';
+import { onRealTime, RawClient } from '@godwit/testkit';
 import { connectTcp } from '@godwit/transport/node';
 import type { IClientOptions, MqttClient, Packet } from 'mqtt';
 import { suiteMs } from '../support/inbox.ts';
@@ -241,7 +240,7 @@ suite('access rules', { timeout: suiteMs }, () => {
   async function away(): Promise<RawClient> {
     const { hostname: host, port } = new URL(server.urls[0]);
     const stream = await connectTcp({ host, port: Number(port) });
-    const one = new RawClient(stream, { clock: systemClock });
+    const one = new RawClient(stream, onRealTime);
     const properties = { sessionExpiryInterval: 60, receiveMaximum: 1 };
     const password = Buffer.from('ada');
     const names = { clientId: 'away', username: 'ada', password };

@@ -15,7 +15,7 @@ import {
   type QoS,
 } from '@godwit/protocol';
 import { systemClock } from '@godwit/runtime';
-import { RawClient, SeededRandom } from '@godwit/testkit';
+import { onRealTime, RawClient, SeededRandom } from '@godwit/testkit';
 import { Fixture } from '@godwit/testkit/fixture';
 import type { ByteStream } from '@godwit/transport';
 import { connectUrl, listenUrl } from '@godwit/transport/node';
@@ -144,7 +144,7 @@ suite('whole connections', { skip: await certificatesMissing() }, async () => {
       );
       const connected = (): Promise<ByteStream> =>
         connectUrl(new URL(listener.url), { tls: { ca } });
-      const witness = new RawClient(await connected(), { clock: systemClock });
+      const witness = new RawClient(await connected(), onRealTime);
       await witness.connect({ clientId: 'witness' });
       for (const end = firstSeed + runs; seed < end; seed += 1) {
         const random = new SeededRandom(seed);

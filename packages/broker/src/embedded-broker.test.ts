@@ -4,8 +4,7 @@ import { createServer as createHttpServer, request } from 'node:http';
 import { type AddressInfo, createServer, type Server } from 'node:net';
 import { test } from 'node:test';
 import { PacketType } from '@godwit/protocol';
-import { systemClock } from '@godwit/runtime';
-import { RawClient } from '@godwit/testkit';
+import { onRealTime, RawClient } from '@godwit/testkit';
 import { Fixture } from '@godwit/testkit/fixture';
 import type { ByteStream } from '@godwit/transport';
 import { connectTcp, connectUrl, duplexStream, linkedDuplexes } from '@godwit/transport/node';
@@ -16,7 +15,7 @@ const host = '127.0.0.1';
 
 /** Connects as a client, is let in, and goes. */
 async function greet(stream: ByteStream): Promise<void> {
-  const client = new RawClient(stream, { clock: systemClock });
+  const client = new RawClient(stream, onRealTime);
   await client.connect();
   client.send({ type: PacketType.disconnect, reasonCode: 0 });
   await client.expectClosed();

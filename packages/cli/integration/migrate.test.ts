@@ -9,7 +9,7 @@ import { PacketType } from '@godwit/protocol';
 import { systemClock } from '@godwit/runtime';
 import { loadConfig } from '@godwit/server';
 import { migrateMosquitto } from '@godwit/server/data';
-import { RawClient, SeededRandom } from '@godwit/testkit';
+import { onRealTime, RawClient, SeededRandom } from '@godwit/testkit';
 import { Fixture } from '@godwit/testkit/fixture';
 import { type Mosquitto, startMosquitto } from '@godwit/testkit/mosquitto';
 import { type Outcome, Program } from '@godwit/testkit/program';
@@ -24,7 +24,7 @@ const silent = { level: 'silent', format: 'json' } as const;
 /** A client that acknowledges only what it is told to. */
 async function raw(port: string, clientId: string, isNew = false): Promise<RawClient> {
   const stream = await connectTcp({ host: '127.0.0.1', port: Number(port) });
-  const client = new RawClient(stream, { clock: systemClock });
+  const client = new RawClient(stream, onRealTime);
   const { sessionPresent } = await client.connect({
     clientId,
     cleanStart: false,

@@ -108,7 +108,9 @@ export class Fixture implements AsyncDisposable {
 
   async #closeAll(): Promise<void> {
     const errors: unknown[] = [];
-    this.#steps.unshift(() => this.#folder && rm(this.#folder, { recursive: true, force: true }));
+    // The child of a killed program may write for a moment longer, which makes a removal fail.
+    const options = { recursive: true, force: true, maxRetries: 5 };
+    this.#steps.unshift(() => this.#folder && rm(this.#folder, options));
     for (let step = this.#steps.pop(); step !== undefined; step = this.#steps.pop()) {
       try {
         await step();

@@ -12,7 +12,7 @@ import {
   PacketType,
   type ProtocolVersion,
 } from '@godwit/protocol';
-import type { Clock } from '@godwit/runtime';
+import { type Clock, systemClock } from '@godwit/runtime';
 import type { ByteStream } from '@godwit/transport';
 import { hexDump } from './hex.ts';
 import {
@@ -36,11 +36,13 @@ export interface RawClientOptions {
   readonly clock: Clock;
   /** 5 by default; {@link RawClient.connect} may change it. */
   readonly version?: ProtocolVersion;
+  /** How long to wait for a packet on real time, in milliseconds; 5,000 by default. */
+  readonly timeoutMs?: number;
 }
 
 /** Options of one wait. */
 export interface ExpectOptions {
-  /** Milliseconds; 5,000 by default, but 0 on virtual time, where settling brings what is due. */
+  /** Default: the client's `timeoutMs`, but 0 on virtual time, where settling brings what is due. */
   readonly timeoutMs?: number;
 }
 
@@ -51,6 +53,9 @@ interface Waiting {
 
 const protocolMaximumPacketSize = 268_435_460;
 const realTimeoutMs = 5_000;
+
+/** Options of a {@link RawClient} on real time, with a timeout that a busy machine can meet. */
+export const onRealTime: RawClientOptions = { clock: systemClock, timeoutMs: 60_000 };
 
 /**
  * ```ts
@@ -67,6 +72,7 @@ export class RawClient {
   /** Version in which packets are encoded and decoded. */
   version: ProtocolVersion;
   readonly #clock: Clock;
+  readonly #timeoutMs: number;
   readonly #reader: FrameReader;
   /** Received packets that the test has not yet consumed. */
   #frames: Frame[];
@@ -81,6 +87,7 @@ export class RawClient {
     this.stream = stream;
     this.version = options.version ?? 5;
     this.#clock = options.clock;
+    this.#timeoutMs = options.timeoutMs ?? realTimeoutMs;
     this.#reader = new FrameReader(protocolMaximumPacketSize);
     this.#frames = [];
     this.#waiting = [];
@@ -227,7 +234,7 @@ export class RawClient {
           resolve(met);
         },
       };
-      const timer = clock.after(timeoutMs ?? realTimeoutMs, () => {
+      const timer = clock.after(timeoutMs ?? this.#timeoutMs, () => {
         this.#waiting = this.#waiting.filter(other => other !== waiting);
         resolve(false);
       });

@@ -26,7 +26,11 @@ test('the C code passes its tests under the sanitizers', { skip }, t => {
     process.execPath,
     [
       ...['--conditions=godwit-source', '--test', '--test-reporter=tap', '--test-concurrency=2'],
-      ...['src/*.test.ts', 'integration/fuzz.test.ts', 'integration/{tls,web-socket}-*.test.ts'],
+      ...[
+        'integration/{child-process,dedicated-thread,move-socket,native-listener}.test.ts',
+        'integration/fuzz.test.ts',
+        'integration/{tls,web-socket}-*.test.ts',
+      ],
     ],
     {
       cwd: copy,

@@ -2,7 +2,7 @@ import { deepEqual, equal, match, ok } from 'node:assert/strict';
 import { suite, type TestContext, test } from 'node:test';
 import { PacketType, ReasonCode } from '@godwit/protocol';
 import { systemClock } from '@godwit/runtime';
-import { RawClient } from '@godwit/testkit';
+import { onRealTime, RawClient } from '@godwit/testkit';
 import { connectWebSocket } from '@godwit/transport/node';
 import type { AdminOptions } from '../admin-server.ts';
 import { type AdminBench, adminBench, json, post } from '../testing/admin-bench.ts';
@@ -122,7 +122,7 @@ suite('MQTT for who is signed in', () => {
   ): Promise<RawClient> => {
     const url = `${admin.url.replace('http', 'ws')}/api/v1/mqtt`;
     const stream = await connectWebSocket({ url, headers: { cookie, origin } });
-    return new RawClient(stream, { clock: systemClock, version: 5 });
+    return new RawClient(stream, onRealTime);
   };
 
   test('takes their name from the login, and goes by its scopes', async t => {

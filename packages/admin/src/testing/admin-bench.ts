@@ -2,7 +2,7 @@
 import type { TestContext } from 'node:test';
 import { Broker, type Hooks } from '@godwit/broker';
 import { systemClock } from '@godwit/runtime';
-import { RawClient } from '@godwit/testkit';
+import { onRealTime, RawClient } from '@godwit/testkit';
 import { Fixture } from '@godwit/testkit/fixture';
 import { MemoryNetwork } from '@godwit/transport';
 import { type AdminOptions, AdminServer } from '../admin-server.ts';
@@ -65,7 +65,7 @@ export async function adminBench(
     admin,
     audit,
     async client(clientId) {
-      const client = new RawClient(network.connect('broker'), { clock: systemClock, version: 5 });
+      const client = new RawClient(network.connect('broker'), onRealTime);
       await client.connect({ clientId, properties: { sessionExpiryInterval: 60 } });
       return client;
     },

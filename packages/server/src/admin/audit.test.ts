@@ -2,8 +2,7 @@
 import { deepEqual, doesNotMatch, equal } from 'node:assert/strict';
 import { test } from 'node:test';
 import type { AuditEntry } from '@godwit/admin';
-import { systemClock } from '@godwit/runtime';
-import { RawClient } from '@godwit/testkit';
+import { onRealTime, RawClient } from '@godwit/testkit';
 import { connectWebSocket } from '@godwit/transport/node';
 import { AccessSite, cheapHash, publish, subscribe } from '../testing/access-site.ts';
 
@@ -84,7 +83,7 @@ test('each change has its values before and after, without secrets, also after a
 test('each message of the dashboard’s MQTT connection is on record', async () => {
   await using site = await AccessSite.start('');
   const url = `${site.server.adminUrl!.replace('http', 'ws')}/api/v1/mqtt`;
-  const client = new RawClient(await connectWebSocket({ url }), { clock: systemClock, version: 5 });
+  const client = new RawClient(await connectWebSocket({ url }), onRealTime);
   site.defer(() => client.stream.destroy());
   await client.connect({ clientId: `${(await site.call('GET', '/me')).clientIdPrefix}1` });
   equal(await subscribe(client, 'b'), 1);

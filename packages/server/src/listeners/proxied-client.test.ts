@@ -1,7 +1,6 @@
 import { equal, match } from 'node:assert/strict';
 import { test } from 'node:test';
-import { systemClock } from '@godwit/runtime';
-import { RawClient } from '@godwit/testkit';
+import { onRealTime, RawClient } from '@godwit/testkit';
 import { defaultConfig, defaultListener } from '../config/config.ts';
 import { ServerSite } from '../testing/server-site.ts';
 
@@ -13,7 +12,7 @@ test('a proxy says who its clients are', async t => {
   await server.log.open();
   const stream = await site.streamTo(server);
   stream.write(Buffer.from('PROXY TCP4 192.0.2.1 198.51.100.1 56324 1883\r\n'));
-  const client = new RawClient(stream, { clock: systemClock });
+  const client = new RawClient(stream, onRealTime);
   equal(
     (await client.connect({ clientId: '' })).reasonCode,
     0x87,

@@ -1,7 +1,7 @@
 /** A fixture that starts servers in this process, and connects raw clients to them over TCP. */
 import type { ConnackPacket, ProtocolVersion } from '@godwit/protocol';
-import { type Clock, systemClock } from '@godwit/runtime';
-import { RawClient } from '@godwit/testkit';
+import type { Clock } from '@godwit/runtime';
+import { onRealTime, RawClient } from '@godwit/testkit';
 import { Fixture } from '@godwit/testkit/fixture';
 import type { ByteStream } from '@godwit/transport';
 import { connectTcp } from '@godwit/transport/node';
@@ -33,7 +33,7 @@ export class ServerSite extends Fixture {
 
   /** Opens a connection without sending CONNECT. */
   async dial(server: Listening, version: ProtocolVersion = 5): Promise<RawClient> {
-    return new RawClient(await this.streamTo(server), { clock: systemClock, version });
+    return new RawClient(await this.streamTo(server), { ...onRealTime, version });
   }
 
   /** Sends CONNECT and waits for CONNACK, which may refuse the client. */
