@@ -13,9 +13,30 @@ concurrency:
   cancel-in-progress: true
 
 jobs:
-  test:
+  # These stages run as an ordinary user, with nothing but Node and npm.
+  node:
+    name: ${{ matrix.stage }}
+    strategy:
+      fail-fast: false
+      matrix:
+        stage: [checks, unit]
     runs-on: ubuntu-latest
-    timeout-minutes: 60
+    timeout-minutes: 15
+    steps:
+      - uses: actions/checkout@v4
+      - uses: actions/setup-node@v4
+        with:
+          node-version: 20
+      - run: .ci/run ${{ matrix.stage }}
+
+  debian:
+    name: ${{ matrix.stage }}
+    strategy:
+      fail-fast: false
+      matrix:
+        stage: [integration, systems, cluster]
+    runs-on: ubuntu-latest
+    timeout-minutes: 45
     container:
       image: node:20-bookworm
       # The cluster's tests create network namespaces.
@@ -29,4 +50,4 @@ jobs:
         with:
           init-shell: none
       - run: git config --global --add safe.directory '*'
-      - run: .ci/run
+      - run: .ci/run ${{ matrix.stage }}
