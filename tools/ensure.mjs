@@ -2,7 +2,8 @@
  * Runs before each npm script: installs what a fresh machine lacks. It is what an old Node meets
  * first, so it is plain JavaScript without dependencies, for Node 18 and later.
  * By default it installs only what the broker needs to run. `--tools` adds the development tools,
- * and `--tests` also the Debian packages that the tests talk to. `--npm-only` builds nothing.
+ * and `--tests` also the Debian packages that the integration and system tests talk to.
+ * `--npm-only` builds nothing.
  */
 import { execFileSync, spawnSync } from 'node:child_process';
 import { existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
@@ -14,7 +15,7 @@ import { ensureDashboard } from './ensure-dashboard.mjs';
 /** The oldest Node that broker, server and command line run on. */
 const NODE_MIN = [24, 11];
 
-/** Debian packages that the tests need. On other systems those tests are skipped. */
+/** Debian packages for integration and system tests. On other systems those tests are skipped. */
 const DEBIAN_PACKAGES = [
   'chromium',
   'curl',

@@ -1,8 +1,8 @@
 import { equal } from 'node:assert/strict';
-import { mkdirSync, mkdtempSync, readFileSync, rmSync, utimesSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { mkdirSync, readFileSync, utimesSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { Fixture } from '@godwit/testkit/fixture';
 import { isInstalled, isNodeNewEnough } from './ensure.mjs';
 import { changedAt } from './ensure-dashboard.mjs';
 
@@ -39,20 +39,16 @@ test('isNodeNewEnough draws the line at 24.11', () => {
     equal(isNodeNewEnough(version), false);
 });
 
-test('changedAt finds the newest file, wherever it is below a folder', () => {
-  const folder = mkdtempSync(join(tmpdir(), 'godwit-ensure-'));
-  try {
-    const file = join(folder, 'a', 'b');
-    mkdirSync(join(folder, 'a'));
-    writeFileSync(file, '');
-    const later = new Date('2100-01-01');
-    utimesSync(file, later, later);
-    equal(changedAt(folder), later.getTime());
-    equal(changedAt(file), later.getTime());
-    equal(changedAt(join(folder, 'nothing')), 0);
-  } finally {
-    rmSync(folder, { recursive: true });
-  }
+test('changedAt finds the newest file, wherever it is below a folder', t => {
+  const folder = new Fixture(t).folder;
+  const file = join(folder, 'a', 'b');
+  mkdirSync(join(folder, 'a'));
+  writeFileSync(file, '');
+  const later = new Date('2100-01-01');
+  utimesSync(file, later, later);
+  equal(changedAt(folder), later.getTime());
+  equal(changedAt(file), later.getTime());
+  equal(changedAt(join(folder, 'nothing')), 0);
 });
 
 test('every npm script installs what it needs first, in a shell of its own', () => {

@@ -1,13 +1,12 @@
 import { deepEqual, equal, match } from 'node:assert/strict';
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { Fixture } from '@godwit/testkit/fixture';
 import { declarationsOf, linesWithBuffer } from './declarations.ts';
 
 test('an entry is all that it leads to, without comments', t => {
-  const folder = mkdtempSync(join(tmpdir(), 'godwit-declarations-'));
-  t.after(() => rmSync(folder, { recursive: true }));
+  const folder = new Fixture(t).folder;
   const write = (path: string, text: string): void => writeFileSync(join(folder, path), text);
   mkdirSync(join(folder, 'dist', 'part'), { recursive: true });
   const exports = {

@@ -1,13 +1,12 @@
 import { deepEqual } from 'node:assert/strict';
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { Fixture } from '@godwit/testkit/fixture';
 import { referenceOf } from './reference.ts';
 
 test('every export of every entry is there with its comments, wherever it is declared', t => {
-  const root = mkdtempSync(join(tmpdir(), 'godwit-reference-'));
-  t.after(() => rmSync(root, { recursive: true }));
+  const root = new Fixture(t).folder;
   const write = (path: string, text: string): void => {
     mkdirSync(join(root, path, '..'), { recursive: true });
     writeFileSync(join(root, path), text);

@@ -1,13 +1,12 @@
 import { deepEqual, throws } from 'node:assert/strict';
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { mkdirSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { type TestContext, test } from 'node:test';
+import { Fixture } from '@godwit/testkit/fixture';
 import { collectLicences } from './licences.ts';
 
 function folderWith(t: TestContext, files: Record<string, string | object>): string {
-  const folder = mkdtempSync(join(tmpdir(), 'godwit-licences-'));
-  t.after(() => rmSync(folder, { recursive: true }));
+  const folder = new Fixture(t).folder;
   for (const [path, content] of Object.entries(files)) {
     mkdirSync(dirname(join(folder, path)), { recursive: true });
     writeFileSync(

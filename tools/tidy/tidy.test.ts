@@ -17,6 +17,7 @@ import { fileHead, fileLength, folderSize, pathNames } from './shape-rules.ts';
 import { type SourceFile, sourcesOf } from './source-file.ts';
 import { readTree, type Tree } from './tree.ts';
 import {
+  cleanUpByFixture,
   noBannedConstructs,
   noMachinePaths,
   noReminders,
@@ -29,6 +30,7 @@ const FILE_RULES: readonly ((file: SourceFile, tree: Tree) => string[])[] = [
   noDeepImports,
   fileHead,
   fileLength,
+  cleanUpByFixture,
   noBannedConstructs,
   noReminders,
   noSystemCalls,

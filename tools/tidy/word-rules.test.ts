@@ -2,6 +2,7 @@ import { deepEqual, match } from 'node:assert/strict';
 import { suite, test } from 'node:test';
 import { SourceFile } from './source-file.ts';
 import {
+  cleanUpByFixture,
   noBannedConstructs,
   noMachinePaths,
   noReminders,
@@ -85,4 +86,13 @@ suite('other words', () => {
     }
     deepEqual(faults('site/home/lamp and /etc/godwit/godwit.toml'), []);
   });
+});
+
+test('a test that makes its own folder or cleans up in a hook is sent to the fixture', () => {
+  const faults = (text: string) => cleanUpByFixture(source(text, 'test/integration/x.test.ts'));
+  for (const text of ['mkdtempSync(a);', 't.after(stop);', 'after(async () => {});']) {
+    match(faults(text).join(), /let a Fixture/, text);
+    deepEqual(cleanUpByFixture(source(text)), []);
+  }
+  deepEqual(faults('new Fixture({ after }); clock.after(1, f);'), []);
 });

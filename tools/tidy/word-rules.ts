@@ -57,6 +57,18 @@ export function noBannedConstructs(file: SourceFile): string[] {
   );
 }
 
+/** Packages that the test kit imports, users' programs, and contracts that others run. */
+const HAS_NO_FIXTURE =
+  /^packages\/(runtime|protocol|transport)\/src\/|^test\/integration\/programs\/|^packages\/.*contract/;
+
+/** Node runs `after` hooks oldest first and stops at a failure, so tests clean up with a fixture. */
+export function cleanUpByFixture(file: SourceFile): string[] {
+  if (!file.isTest || HAS_NO_FIXTURE.test(file.path)) return [];
+  return file
+    .linesWith(/\bmkdtemp(Sync)?\(|\bt\.after\(|(?<![\w.])after\((async )?\(\)/g)
+    .map(line => `${file.path}:${line}: let a Fixture from '@godwit/testkit/fixture' own this`);
+}
+
 /** Comments hold no reminders: do the work, or plan it elsewhere. */
 export function noReminders(file: SourceFile): string[] {
   return file.comments

@@ -1,0 +1,33 @@
+import { deepEqual, ok, throws } from 'node:assert/strict';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import { readTree } from '../tidy/tree.ts';
+import { filesOf, root, selectFiles, stages } from './stages.ts';
+
+const select = (names: string[], cwd?: string) =>
+  [...selectFiles([stages[0]], names, cwd)].flatMap(([stage, files]) =>
+    files.map(file => `${stage.name} ${file}`),
+  );
+
+test('every test file belongs to exactly one stage', () => {
+  const files = [...readTree(root).keys()].filter(path => /\.test\.tsx?$/.test(path));
+  deepEqual(stages.flatMap(filesOf).sort(), files.sort());
+});
+
+test('the name of a package selects only its own tests of the chosen stage', () => {
+  const files = select(['transport']);
+  ok(files.length > 0 && files.every(file => file.startsWith('unit packages/transport/src/')));
+});
+
+test('a file of any stage is found by its path or its name, and runs once', () => {
+  const names = ['./integration/crash.test.ts', 'test/integration/crash.test.ts', 'hex.test.ts'];
+  deepEqual(select(names, join(root, 'test')), [
+    'integration test/integration/crash.test.ts',
+    'unit packages/testkit/src/hex.test.ts',
+  ]);
+});
+
+test('a name that selects nothing is an error', () => {
+  throws(() => select(['broker', 'borker']), /No tests match "borker"/);
+  throws(() => select(['test/system/']), /npm run test:systems -- test\/system/);
+});
