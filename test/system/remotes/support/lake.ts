@@ -30,6 +30,29 @@ export async function duckdb(sql: string): Promise<Record<string, unknown>[]> {
   return JSON.parse(stdout || '[]');
 }
 
+const flags = (values: object): string[] =>
+  Object.entries(values).map(([name, value]) => `-${name}=${value}`);
+
+async function storeFlagsOf(dir: string, filerPort: number, filerGrpcPort: number) {
+  return flags({
+    ip: '127.0.0.1',
+    dir,
+    filer: true,
+    'master.telemetry': false,
+    'master.peers': 'none',
+    'master.volumeSizeLimitMB': 64,
+    'master.port': await stablePort(),
+    'master.port.grpc': await stablePort(),
+    'volume.port': await stablePort(),
+    'volume.port.grpc': await stablePort(),
+    'volume.max': 32,
+    'volume.minFreeSpace': '10MiB',
+    'filer.port': filerPort,
+    'filer.port.grpc': filerGrpcPort,
+    'filer.localSocket': 'filer.sock',
+  });
+}
+
 export function startS3() {
   return startOwned(async fixture => {
     const weed = [join(condaPrograms('seaweedfs=4.18'), 'weed'), '-logtostderr'];
@@ -37,25 +60,7 @@ export function startS3() {
     const [port, filerPort] = [await stablePort(), await stablePort()];
     const filerGrpcPort = await stablePort();
     const filer = `http://127.0.0.1:${filerPort}`;
-    const flags = (values: object): string[] =>
-      Object.entries(values).map(([name, value]) => `-${name}=${value}`);
-    const storeFlags = flags({
-      ip: '127.0.0.1',
-      dir: cwd,
-      filer: true,
-      'master.telemetry': false,
-      'master.peers': 'none',
-      'master.volumeSizeLimitMB': 64,
-      'master.port': await stablePort(),
-      'master.port.grpc': await stablePort(),
-      'volume.port': await stablePort(),
-      'volume.port.grpc': await stablePort(),
-      'volume.max': 32,
-      'volume.minFreeSpace': '10MiB',
-      'filer.port': filerPort,
-      'filer.port.grpc': filerGrpcPort,
-      'filer.localSocket': 'filer.sock',
-    });
+    const storeFlags = await storeFlagsOf(cwd, filerPort, filerGrpcPort);
     const createBucket = async (): Promise<void> =>
       assert.ok((await fetch(`${filer}/buckets/lake/ready`, { method: 'PUT', body: 'yes' })).ok);
     await new ServerProcess(fixture, [...weed, 'server', ...storeFlags], createBucket, {
