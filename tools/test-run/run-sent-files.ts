@@ -46,8 +46,10 @@ class FileRun {
     stream.on('test:fail', ({ name, details }) => this.#fail(name, details.error));
     const lateErrors: string[] = [];
     for await (const { type, data } of stream) {
-      if (type === 'test:diagnostic' && data.message.startsWith('Error')) {
-        lateErrors.push(data.message);
+      if (type === 'test:diagnostic') {
+        // Only a test's own diagnostics have a file. Node's are totals and late errors.
+        if (data.file !== undefined) send({ type: 'output', text: `${data.message}\n` });
+        else if (data.message.startsWith('Error')) lateErrors.push(data.message);
       }
       if (type === 'test:summary' && !data.success && this.#errors.size === 0) {
         send({ type: 'failed', title: 'outside a test', reason: lateErrors.join('\n') });
