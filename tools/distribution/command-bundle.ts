@@ -6,7 +6,6 @@ import { readFileSync, realpathSync, writeFileSync } from 'node:fs';
 import { findPackageJSON, isBuiltin } from 'node:module';
 import { dirname, join, relative, sep } from 'node:path';
 import { build, type Plugin } from 'rolldown';
-import { builtinSource } from './builtin-source.ts';
 
 /** The packages that go into those files. Others stay outside, and are loaded when they are used. */
 const joined =
@@ -71,7 +70,14 @@ const usedBuiltins: Plugin = {
   },
   load(id) {
     if (!id.startsWith(builtinPrefix)) return null;
-    return builtinSource(id.split(' ')[1]);
+    const name = id.split(' ')[1];
+    const module = `process.getBuiltinModule('${name}')`;
+    const exported = Object.keys(process.getBuiltinModule(name)!).filter(key => /^\w+$/.test(key));
+    const lines = exported.map(
+      key =>
+        `const $${key} = /* @__PURE__ */ (() => ${module}.${key})(); export { $${key} as ${key} };`,
+    );
+    return [...lines, `export default /* @__PURE__ */ ${module};`].join('\n');
   },
 };
 
