@@ -21,19 +21,11 @@ const compressed: Plugin = {
   },
 };
 
-/** Leaves out Vite's code for preloading files before an `import()`. The dashboard preloads none. */
-const withoutPreloading: Plugin = {
-  name: 'without-preloading',
-  enforce: 'pre',
-  load: id =>
-    id === '\0vite/preload-helper.js' ? 'export const __vitePreload = load => load();' : null,
-};
-
 export default defineConfig({
   root: here('src/page'),
   // Relative URLs, so that the page works under any proxy path.
   base: './',
-  plugins: [withoutPreloading, compressed],
+  plugins: [compressed],
   resolve: { conditions: ['godwit-source', 'module', 'browser', 'import', 'default'] },
   oxc: { jsx: { runtime: 'automatic', importSource: 'preact' } },
   build: {
