@@ -19,7 +19,7 @@ export class Receipt {
   /** The highest reason code among the answers. */
   reasonCode = 0;
   /** Sent with a refusal. */
-  declare properties: AcknowledgementPacket['properties'];
+  properties: AcknowledgementPacket['properties'] = undefined;
   /** Whether the message counts against the Receive Maximum of the current connection. */
   hasSlot = false;
   /** Whether PUBACK or PUBREC has been sent. */

@@ -27,7 +27,8 @@ export function lastNumber(properties: UserProperties, wanted: string): number {
 }
 
 export function parsePosition(text: string): Position {
-  return text.split(':').map(Number) as [number, number, number];
+  const [streamId = 0, offset = 0, timeMs = 0] = text.split(':').map(Number);
+  return [streamId, offset, timeMs];
 }
 
 /** The position after a message of a stream. @param streamId that of the position before it */

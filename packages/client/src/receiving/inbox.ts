@@ -49,9 +49,9 @@ export class Inbox implements Subscription, Holder {
   isInHandler = false;
   /** Decides when a draining client stops this subscription. */
   role: 'consumer' | 'responder' | 'requester' = 'consumer';
-  declare isUnordered?: boolean;
-  /** The user properties of the latest SUBACK. `subscribe` resolves only after one. */
-  declare grantedProperties: UserProperties;
+  isUnordered = false;
+  /** The user properties of the latest SUBACK. */
+  grantedProperties: UserProperties = [];
   readonly session: Session;
   readonly #options: SubscribeInit;
   readonly #owner: InboxOwner;
