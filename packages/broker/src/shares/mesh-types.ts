@@ -24,6 +24,8 @@ export interface MeshOptions {
   readonly sharesPerMove?: number | undefined;
   /** Gets a line for the log when a link breaks or a move fails. */
   readonly onWarning?: ((text: string) => void) | undefined;
+  /** Gets the lines about broken links instead of `onWarning`. */
+  readonly onLinkWarning?: ((text: string) => void) | undefined;
   /** Whether clients of 5.0 get a DISCONNECT when their share moves. Default: always. */
   readonly notifies?: () => boolean;
 }

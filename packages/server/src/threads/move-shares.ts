@@ -27,7 +27,8 @@ export async function moveShares(source: LoadedConfig, file: ShareFile, log: Log
     diesTogether: true,
     sharesPerMove: shareCount / 4,
     // A link in memory ends only when a home leaves or stops.
-    onWarning: text => text.startsWith('no link to') || log.warn(text),
+    onLinkWarning() {},
+    onWarning: text => log.warn(text),
     async dial(home) {
       const [near, far] = memoryPair(systemClock.defer);
       (await meshes.get(home)!.promise).accept(far);

@@ -42,6 +42,7 @@ export function meshSettings(options: MeshOptions): MeshSettings {
     store,
     diesTogether,
     onWarning,
+    onLinkWarning: options.onLinkWarning ?? onWarning,
     notifies,
     ...numbers,
     dial: home => options.dial(home),

@@ -166,7 +166,7 @@ export class PeerLinks {
     const home = peer === null ? 'another home' : `home ${peer.name}`;
     if (!this.#isRunning || this.#warnings.get(home) === cause) return;
     this.#warnings.set(home, cause);
-    this.#table.settings.onWarning(`no link to ${home}: ${cause}`);
+    this.#table.settings.onLinkWarning(`no link to ${home}: ${cause}`);
   }
 
   #greet(link: FrameStream, { name }: Peer): void {
