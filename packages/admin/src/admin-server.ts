@@ -4,7 +4,7 @@ import { createServer, type RequestListener, type Server } from 'node:http';
 import type { Listener } from '@godwit/transport';
 import { upgradeOnlyToWebSockets } from '@godwit/transport/node';
 import type { AdminSystem } from './admin-system.ts';
-import type { Alarm } from './alarm.ts';
+import type { Alarm } from './alarms/alarm.ts';
 import { View } from './app/view.ts';
 import type { HomeAdmin } from './homes/home-admin.ts';
 import { Access, type AdminToken } from './http/access.ts';

@@ -1,6 +1,6 @@
 /** The interface through which the admin listener reaches the server around the broker. */
 
-import type { Broker, ConnectRequest, Hooks } from '@godwit/broker';
+import type { Broker, ConnectRequest, Hooks, RulePlace } from '@godwit/broker';
 import type { Clock } from '@godwit/runtime';
 import type { AuditChange, AuditStreams } from './audit-entry.ts';
 import type { CertificateInfo } from './certificates.ts';
@@ -73,6 +73,7 @@ export interface UserChange {
 export interface AccessRule {
   /** The rule's location, such as `acl.toml:12`. */
   readonly place: string;
+  readonly rulePlace?: RulePlace;
   readonly isDeny: boolean;
   readonly actions: readonly string[];
   readonly topics: readonly string[];

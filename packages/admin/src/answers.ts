@@ -1,7 +1,7 @@
 /** The API's answers about flows, streams, queues, schemas and stored settings. */
 import type { PayloadSchema, StoredMessage } from '@godwit/broker';
 import type { FlowInfo } from './flow-control.ts';
-import type { SettingDocument } from './setting-store.ts';
+import type { RuleImpact, SettingDocument } from './setting-store.ts';
 
 /** The origin of a flow, stream, queue or schema. */
 export interface StoredAnswer {
@@ -10,6 +10,13 @@ export interface StoredAnswer {
   readonly etag: string | null;
   /** File and line, if the setting comes from the configuration. */
   readonly place?: string | null;
+}
+
+/** The answer to a change of one stored setting. */
+export interface ChangeAnswer {
+  /** Present after a dry run of a rule set. */
+  readonly impact?: RuleImpact;
+  readonly missingHomes?: readonly number[];
 }
 
 type RuleKey = 'to' | 'each' | 'when' | 'payload' | 'key' | 'changed';

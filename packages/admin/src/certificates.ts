@@ -1,4 +1,6 @@
 /** Decides whether a certificate needs the operator's attention. */
+import type { Alarm } from './alarms/alarm.ts';
+import { brokerAlarm } from './alarms/broker-alarm.ts';
 
 export interface CertificateInfo {
   readonly file: string;
@@ -9,12 +11,6 @@ export interface CertificateInfo {
 }
 
 export const certificateStates = ['valid', 'expiring', 'expired', 'not yet valid'] as const;
-
-interface CertificateAlarm {
-  readonly name: string;
-  readonly severity: 'warning' | 'critical';
-  readonly message: string;
-}
 
 const warningMs = 28 * 86_400_000;
 
@@ -33,18 +29,16 @@ export function certificateState(
 export function certificateAlarms(
   certificates: readonly CertificateInfo[],
   nowMs: number,
-): CertificateAlarm[] {
-  const day = (atMs: number): string => new Date(atMs).toISOString().slice(0, 10);
+): Alarm[] {
   return certificates.flatMap(certificate => {
     const state = certificateState(certificate, nowMs);
     if (state === 'valid') return [];
     const { file, validFromMs, expiresAtMs } = certificate;
-    const problem = {
-      expiring: `expires on ${day(expiresAtMs)}; renew it`,
-      expired: `expired on ${day(expiresAtMs)}; renew it`,
-      'not yet valid': `is not valid before ${day(validFromMs)}; check the clock`,
-    }[state];
-    const severity = state === 'expiring' ? 'warning' : 'critical';
-    return { name: 'certificate', severity, message: `the certificate ${file} ${problem}` };
+    const isEarly = state === 'not yet valid';
+    const time = new Date(isEarly ? validFromMs : expiresAtMs).toISOString();
+    return brokerAlarm(isEarly ? 'certificate-not-yet-valid' : `certificate-${state}`, {
+      file,
+      time,
+    });
   });
 }

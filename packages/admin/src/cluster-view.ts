@@ -1,6 +1,6 @@
 /** A cluster as one of its nodes sees it; the API reference describes the fields. */
 import type { DrainOptions } from '@godwit/broker';
-import type { Alarm } from './alarm.ts';
+import type { Alarm } from './alarms/alarm.ts';
 
 export interface ClusterNodeStatus {
   readonly name: string;

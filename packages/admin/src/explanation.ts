@@ -1,5 +1,5 @@
 /** Types for asking whether a client would be allowed, and which authenticator or rule decides. */
-import type { ConnectRequest } from '@godwit/broker';
+import type { ConnectRequest, RulePlace, VerdictCode, VerdictFacts } from '@godwit/broker';
 import type { QoS } from '@godwit/protocol';
 import type { SettingDocument } from './setting-store.ts';
 
@@ -36,6 +36,8 @@ export interface MissingRight {
   readonly topic: string;
   /** The place of the rule that denies it; null if it only lacks a rule that allows it. */
   readonly deniedBy: string | null;
+  /** `deniedBy` as data. */
+  readonly rulePlace?: RulePlace | null;
 }
 
 /** One authenticator's verdict. */
@@ -43,6 +45,9 @@ export interface ExplainedStep {
   readonly authenticator: string;
   readonly verdict: 'allow' | 'deny' | 'ignore' | 'error';
   readonly why: string;
+  /** `why` as data. A home of an older version sends neither code nor facts. */
+  readonly code?: VerdictCode | undefined;
+  readonly facts?: VerdictFacts | undefined;
 }
 
 export interface Explanation {
@@ -51,8 +56,12 @@ export interface Explanation {
   readonly reasonCode: number;
   /** The reason, as one readable line. */
   readonly why: string;
+  /** The reason without the leading `allowed` or `refused`. */
+  readonly detail?: string;
   /** Where the deciding rule is defined, such as `acl.toml:12`; null if no rule decided. */
   readonly rule: string | null;
+  /** The deciding rule; null if no rule allows the request, and absent if the rules did not decide. */
+  readonly rulePlace?: RulePlace | null;
   /** The highest QoS that is allowed; null for `connect`. */
   readonly qosMax: QoS | null;
   /** The authenticators that were asked, in order; may be empty. */

@@ -1,5 +1,6 @@
 /** The flows of a server, as its admin listener sees them. `flow-routes.ts` explains each field. */
 import type { PublishProperties, QoS } from '@godwit/protocol';
+import type { Alarm } from './alarms/alarm.ts';
 
 export const flowStates = ['starting', 'flowing', 'waiting', 'failed', 'paused', 'gone'] as const;
 
@@ -35,7 +36,7 @@ export interface FlowControl {
   /** The data is a copy, and all flows are paused until `decide`. */
   readonly isCopy: boolean;
   list(): readonly FlowInfo[];
-  alarms(): readonly { readonly severity: 'warning' | 'critical'; readonly message: string }[];
+  alarms(): readonly Pick<Alarm, 'severity' | 'message' | 'code' | 'facts'>[];
   samples(name: string): readonly object[];
   setPaused(name: string, isPaused: boolean): Promise<void>;
   skip(name: string): Promise<number>;

@@ -1,7 +1,11 @@
 export { type AdminAccess, AdminHandler, type AdminOptions, AdminServer } from './admin-server.ts';
 export type { AccessRule, AdminSystem, Observer, PasswordFileUsers } from './admin-system.ts';
-export type { Alarm } from './alarm.ts';
+export type { Alarm, AlarmName } from './alarms/alarm.ts';
+export type { AlarmCode, ClusterProblemCode } from './alarms/alarm-codes.ts';
+export type { AlarmFacts } from './alarms/alarm-facts.ts';
+export { type ClusterProblem, clusterProblem, reportedProblem } from './alarms/cluster-problem.ts';
 export type {
+  ChangeAnswer,
   FailedMessage,
   FlowAnswer,
   FlowSample,
@@ -13,6 +17,20 @@ export type {
 } from './answers.ts';
 export { View as AdminView } from './app/view.ts';
 export type { AuditChange, AuditEntry } from './audit-entry.ts';
+export type {
+  CertificateAnswer,
+  ClientLimitAnswer,
+  HomeAnswer,
+  LimitAnswer,
+  MeAnswer,
+  RefusedAnswer,
+  RetainedPreview,
+  RetainedSummary,
+  SessionAnswer,
+  StatusAnswer,
+  TopicLevel,
+  UserAnswer,
+} from './broker-answers.ts';
 export { type CertificateInfo, certificateAlarms } from './certificates.ts';
 export type {
   ClusterControl,
@@ -36,6 +54,7 @@ export type { FlowControl, FlowInfo } from './flow-control.ts';
 export { HomeAdmin } from './homes/home-admin.ts';
 export type { AdminToken } from './http/access.ts';
 export type { AdminUser } from './http/logins.ts';
+export type { Page } from './http/pager.ts';
 export type { FieldIssue } from './http/problem.ts';
 export type { Scope } from './http/scope.ts';
 export type {

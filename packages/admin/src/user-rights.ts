@@ -5,6 +5,8 @@ export interface UserRight {
   readonly source: 'user' | 'rule-set' | 'file';
   /** The name of the rule set; null for the other sources. */
   readonly ruleSet: string | null;
+  /** The rule's number in the rule set or the user's own rules, from 1. Absent for a file. */
+  readonly ruleNumber?: number | undefined;
   /** The rule's location, such as `acl.toml:12` or `rule set meters, rule 1`. */
   readonly place: string;
   /** The groups that the rule is for; empty if it names none. */

@@ -28,6 +28,7 @@ export {
 } from './chain/authenticator-chain.ts';
 export { Gate, type GateAttempt, GateFullError } from './chain/gate.ts';
 export { joinedMethod } from './chain/joined-method.ts';
+export type { VerdictReason } from './chain/verdict-reason.ts';
 export { FileFaultError, type LineFault } from './file-fault-error.ts';
 export { HttpAuthenticator, type HttpOptions } from './http/http-authenticator.ts';
 export { publicKey, secretKey } from './jwt/file-key.ts';
@@ -52,6 +53,7 @@ export {
 } from './password/user-store.ts';
 export {
   type StoredUserLink,
+  storedUserRefusal,
   whyStoredUserRefuses,
   withStoredUser,
 } from './password/with-stored-user.ts';

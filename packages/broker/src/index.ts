@@ -106,6 +106,21 @@ export type {
   ReaderStats,
   Readers,
 } from './reader/reader.ts';
+export { type RefusalCause, refusalCauses } from './refusals/causes.ts';
+export {
+  type LoginCode,
+  loginPolicyCodes,
+  type VerdictCode,
+  type VerdictFacts,
+  verdictFields,
+} from './refusals/login-codes.ts';
+export {
+  type RefusalDetail,
+  type RefusalFacts,
+  type RulePlace,
+  refusedByPolicy,
+  refusedByRule,
+} from './refusals/refusal-facts.ts';
 export {
   type ConnectionEnd,
   type RefusalEntry,

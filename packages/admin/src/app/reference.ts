@@ -23,6 +23,8 @@ Changes with a login's cookie must come from the listener's own pages, so a prox
 \`clientIdPrefix\` of \`GET /me\`. Subscribing needs \`read\`; publishing and shared subscriptions need
 \`write\`.
 
+Alarms, refusals and login verdicts have [codes](codes.md). Let scripts test those, and not the sentences.
+
 Percent-encode names in a path. URLs drop the names \`.\` and \`..\`, so write them as \`@.\` and \`@..\`. Behind a proxy
 that decodes \`%2F\`, write a name as \`@name=\` followed by its UTF-8 bytes in base64url.
 

@@ -1,7 +1,7 @@
 /** Where the admin listener gets its answers: from its own broker, or from all homes. */
 import type { TraceFilter } from '@godwit/broker';
 import type { AdminSystem } from '../admin-system.ts';
-import type { Alarm } from '../alarm.ts';
+import type { Alarm } from '../alarms/alarm.ts';
 import type { HomeAdmin } from '../homes/home-admin.ts';
 import { firstHome } from '../homes/home-calls.ts';
 import { HomeReports } from '../homes/home-reports.ts';

@@ -3,9 +3,11 @@
  * the admin listener, and copies that home's bans, users and run-time settings.
  */
 import { threadId } from 'node:worker_threads';
-import type { Mesh, MeshStatus } from '@godwit/broker';
+import type { Mesh } from '@godwit/broker';
 import type { AdminSystem } from '../admin-system.ts';
-import type { Alarm } from '../alarm.ts';
+import type { Alarm } from '../alarms/alarm.ts';
+import { brokerAlarm } from '../alarms/broker-alarm.ts';
+import type { HomeAnswer } from '../broker-answers.ts';
 import type { Caller } from '../http/access.ts';
 import type { AppParts } from '../http/app-parts.ts';
 import { Pager } from '../http/pager.ts';
@@ -17,7 +19,7 @@ import { settingsOf } from '../routes/settings/setting-routes.ts';
 import type { RuleImpact, SettingChange } from '../setting-store.ts';
 import { AlarmPublisher } from '../stats/alarm-publisher.ts';
 import { alarmsOf } from '../stats/alarms.ts';
-import { type Sample, Sampler } from '../stats/sampler.ts';
+import { Sampler } from '../stats/sampler.ts';
 import { Stats } from '../stats/stats.ts';
 import { EventTaps } from './event-taps.ts';
 import { firstHome, HomeCalls, type Outcome, outcomeOf, type Procedure } from './home-calls.ts';
@@ -40,12 +42,8 @@ export interface RouteCall {
 }
 
 /** What a home tells the first home each second. */
-export interface HomeReport extends Pick<MeshStatus, 'shares'> {
-  readonly node: string | null;
-  readonly sample: Sample;
+export interface HomeReport extends Omit<HomeAnswer, 'home' | 'isUp'> {
   readonly alarms: readonly Alarm[];
-  /** Messages that other homes have not confirmed yet. */
-  readonly peerBacklog: number;
 }
 
 interface ReportRequest {
@@ -154,12 +152,7 @@ export class HomeAdmin {
     const { shares, peers } = this.#mesh.status();
     const alarms = [...alarmsOf(this.system, stats)];
     const fault = this.replication.follower?.fault;
-    if (fault)
-      alarms.push({
-        name: 'home',
-        severity: 'warning',
-        message: `bans, users, rules or limits may be out of date: ${fault}`,
-      });
+    if (fault) alarms.push(brokerAlarm('home-out-of-date', { error: fault }));
     const peerBacklog = peers.reduce((sum, peer) => sum + peer.queuedMessages, 0);
     return { node: this.#node, shares, peerBacklog, alarms, sample: await sampler.take(hasTotals) };
   }

@@ -1,7 +1,8 @@
 /** Collects a report from every home each second, and derives the statistics and alarms of all. */
-import type { Alarm } from '../alarm.ts';
+import type { Alarm } from '../alarms/alarm.ts';
+import { isSameAlarm } from '../alarms/alarm-subject.ts';
+import { brokerAlarm, withNextStep } from '../alarms/broker-alarm.ts';
 import { AlarmTimes } from '../stats/alarm-times.ts';
-import { withNextStep } from '../stats/alarms.ts';
 import type { Percentiles } from '../stats/histogram-delta.ts';
 import type { Sample } from '../stats/sampler.ts';
 import type { HomeAdmin, HomeReport } from './home-admin.ts';
@@ -68,11 +69,10 @@ export class HomeReports {
     const own = this.#homes.flatMap((home): Alarm[] => {
       const report = this.#latest.get(home);
       if (report === null && !this.#admin.calls.mayBeStarting(home)) {
-        const message = `home ${home} does not answer; lists and totals are incomplete`;
-        return [{ name: 'home', severity: 'critical', message, home }];
+        return [{ ...brokerAlarm('home-silent', { home: `${home}` }), home }];
       }
       return (report?.alarms ?? [])
-        .filter(({ message }) => !common.some(one => one.message === message))
+        .filter(alarm => !common.some(one => isSameAlarm(one, alarm)))
         .map(alarm => ({ ...alarm, message: `home ${home}: ${alarm.message}`, home }));
     });
     const all = [...own, ...common].map(withNextStep);

@@ -2,7 +2,7 @@
 import type { HttpBindings } from '@hono/node-server';
 import type { Context, Hono } from 'hono';
 import type { AdminSystem } from '../admin-system.ts';
-import type { Alarm } from '../alarm.ts';
+import type { Alarm } from '../alarms/alarm.ts';
 import type { ProcessWatch } from '../metrics/process-watch.ts';
 import type { Stats } from '../stats/stats.ts';
 import type { Access } from './access.ts';

@@ -1,5 +1,5 @@
 /** The list of problems as metrics. Messages would make too many series, so they are left out. */
-import type { Alarm } from '../alarm.ts';
+import type { Alarm } from '../alarms/alarm.ts';
 import { info, type Measurement, type MetricInfo } from './metric.ts';
 
 const count = info(

@@ -10,6 +10,7 @@ import {
 } from '@godwit/broker';
 import { z } from 'zod';
 import { noteChanges } from '../audit-entry.ts';
+import type { CertificateAnswer, ClientLimitAnswer, RefusedAnswer } from '../broker-answers.ts';
 import { certificateState, certificateStates } from '../certificates.ts';
 import { Problem } from '../http/problem.ts';
 import { type Route, route } from '../http/route.ts';
@@ -17,6 +18,7 @@ import type { SettingName } from '../setting-store.ts';
 import { home } from './home-field.ts';
 import { missingRights } from './missing-rights.ts';
 import { pageOf, pageQuery } from './paging.ts';
+import { rulePlace } from './rule-place-field.ts';
 import { changeSettings } from './settings/setting-routes.ts';
 
 const name = z.string().max(65_535);
@@ -64,12 +66,23 @@ export const diagnosisRoutes: readonly Route[] = [
         ...client,
         topic: z.string(),
         detail: z.string(),
+        logins: z
+          .array(z.string())
+          .optional()
+          .describe('Why a login was refused; see the reference of codes.'),
+        rulePlace,
+        willTopic: z.string().optional().describe('The topic of a refused will.'),
         count: z.int(),
         firstAtMs: z.number(),
         lastAtMs: z.number(),
         missing: z
           .array(
-            z.object({ action: z.string(), topic: z.string(), deniedBy: z.string().nullable() }),
+            z.object({
+              action: z.string(),
+              topic: z.string(),
+              deniedBy: z.string().nullable(),
+              rulePlace,
+            }),
           )
           .optional()
           .describe(
@@ -85,7 +98,7 @@ export const diagnosisRoutes: readonly Route[] = [
           [one.clientId, one.username, one.address, one.topic].some(text => text?.includes(search)),
         );
       const end = offset + limit;
-      const items = [];
+      const items: RefusedAnswer[] = [];
       for (const one of found.slice(offset, end)) {
         items.push(missing ? { ...one, missing: await missingRights(one, system) } : one);
       }
@@ -112,7 +125,7 @@ export const diagnosisRoutes: readonly Route[] = [
     scope: 'read',
     answer: z.object({ items: z.array(rule) }),
     run: (_, { broker, settings }) => ({
-      items: broker.clientLimits.map(one => {
+      items: broker.clientLimits.map((one): ClientLimitAnswer => {
         const isStored = isDeepStrictEqual(settings?.get(settingOf(one))?.document, { ...one });
         return isStored ? { ...one, stored: true } : one;
       }),
@@ -166,10 +179,12 @@ export const diagnosisRoutes: readonly Route[] = [
       ),
     }),
     run: (_, system) => ({
-      items: (system.certificates?.() ?? []).map(one => ({
-        ...one,
-        state: certificateState(one, system.clock.wallMs()),
-      })),
+      items: (system.certificates?.() ?? []).map(
+        (one): CertificateAnswer => ({
+          ...one,
+          state: certificateState(one, system.clock.wallMs()),
+        }),
+      ),
     }),
   }),
 ];

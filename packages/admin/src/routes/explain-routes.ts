@@ -7,6 +7,7 @@ import { questionKinds } from '../explanation.ts';
 import { Problem } from '../http/problem.ts';
 import { type Route, route } from '../http/route.ts';
 import { pageOf, pageQuery } from './paging.ts';
+import { rulePlace } from './rule-place-field.ts';
 import { refusable, ruleSetKind, settingDocument, settingsOf } from './settings/setting-routes.ts';
 
 const text = z.string().max(65_535);
@@ -52,6 +53,7 @@ export const explainRoutes: readonly Route[] = [
     answer: pageOf(
       z.object({
         place: z.string().describe('Where it stands, as `acl.toml:12`.'),
+        rulePlace,
         isDeny: z.boolean(),
         actions: z.array(z.string()),
         topics: z.array(z.string()),
@@ -79,10 +81,20 @@ export const explainRoutes: readonly Route[] = [
       isAllowed: z.boolean(),
       reasonCode: z.int().describe('What a client of MQTT 5.0 would be told; 0: allowed.'),
       why: z.string().describe('For people.'),
+      detail: z.string().optional().describe('`why` without the leading verdict.'),
       rule: z.string().nullable().describe('Where the rule stands, as `acl.toml:12`.'),
+      rulePlace,
       qosMax: z.int().nullable().describe('The highest QoS that is allowed.'),
       steps: z
-        .array(z.object({ authenticator: z.string(), verdict: z.string(), why: z.string() }))
+        .array(
+          z.object({
+            authenticator: z.string(),
+            verdict: z.string(),
+            why: z.string(),
+            code: z.string().optional().describe('See the reference of codes.'),
+            facts: z.record(z.string(), z.unknown()).optional(),
+          }),
+        )
         .describe('Who was asked who the client is, in order.'),
     }),
     async run({ body, caller, note }, system) {

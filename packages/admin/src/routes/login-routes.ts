@@ -1,6 +1,7 @@
 /** Routes to sign in, sign out and get the current user. */
 import { serialize } from 'hono/utils/cookie';
 import { z } from 'zod';
+import type { MeAnswer } from '../broker-answers.ts';
 import { type Caller, cookieName, isSameOrigin } from '../http/access.ts';
 import { clientIdPrefix } from '../http/mqtt-endpoint.ts';
 import { Problem } from '../http/problem.ts';
@@ -17,7 +18,7 @@ const me = z.object({
     .describe('What client identifiers begin with at `/api/v1/mqtt`, MQTT over WebSocket.'),
 });
 
-function described({ name, scopes, expiresAtMs, isProxied }: Caller): z.infer<typeof me> {
+function described({ name, scopes, expiresAtMs, isProxied }: Caller): MeAnswer {
   const expiresAt = expiresAtMs === undefined ? null : new Date(expiresAtMs).toISOString();
   return { name, scopes: [...scopes], expiresAt, clientIdPrefix: clientIdPrefix(name), isProxied };
 }

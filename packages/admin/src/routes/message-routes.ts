@@ -10,6 +10,7 @@ import {
 import { isValidTopicName, parseTopicFilter } from '@godwit/protocol';
 import { z } from 'zod';
 import type { AdminSystem } from '../admin-system.ts';
+import type { RetainedSummary } from '../broker-answers.ts';
 import { Problem } from '../http/problem.ts';
 import { type Route, route } from '../http/route.ts';
 import { home } from './home-field.ts';
@@ -32,7 +33,7 @@ const full = summary.extend({ payloadBase64: z.base64() });
 
 const topicQuery = z.strictObject({ topic });
 
-function summaryOf({ payload, ...rest }: RetainedInfo): object {
+function summaryOf({ payload, ...rest }: RetainedInfo): RetainedSummary {
   return { ...rest, payloadBytes: payload.length };
 }
 

@@ -3,29 +3,26 @@ import type { ConnectRequest, RefusalEntry } from '@godwit/broker';
 import type { AdminSystem } from '../admin-system.ts';
 import type { MissingRight } from '../explanation.ts';
 
-const willRefusal = 'it may not publish its will to ';
-
 /** Empty if the request is allowed now. Undefined if the refusal is not about rights. */
 export async function missingRights(
   refusal: RefusalEntry,
   system: AdminSystem,
 ): Promise<readonly MissingRight[] | undefined> {
-  const { kind, cause, detail } = refusal;
+  const { kind, cause, willTopic, rulePlace } = refusal;
   if (cause !== 'not_authorized') return undefined;
   const client = clientOf(refusal);
   const ask = async (question: 'publish' | 'subscribe', topic: string, retain = false) =>
     (await system.explain({ question, topic, qos: 2, retain, client, isRefusal: true })).missing;
   if (kind === 'subscribe') return ask('subscribe', refusal.topic);
-  const isWill = kind === 'connect' && detail.startsWith(willRefusal);
-  if (!isWill && kind !== 'publish') return undefined;
+  if (willTopic === undefined && kind !== 'publish') return undefined;
   // A refusal has neither QoS nor RETAIN, so the rules must allow the highest QoS with both flags.
-  const topic = isWill ? detail.slice(willRefusal.length) : refusal.topic;
+  const topic = willTopic ?? refusal.topic;
   const [plain, retained] = [await ask('publish', topic), await ask('publish', topic, true)];
   if (plain === undefined || retained === undefined) return undefined;
   const both = [...plain, ...retained];
   const denied = both.filter(({ deniedBy }) => deniedBy !== null);
   // If no rule denied the message, a rule that denies only one flag is about other messages.
-  const isOtherFlag = detail === 'no rule allows it' && denied.length === 1;
+  const isOtherFlag = rulePlace === null && denied.length === 1;
   const rest = both.filter(one => !denied.includes(one));
   return (isOtherFlag || denied.length === 0 ? rest : denied).slice(0, 1);
 }

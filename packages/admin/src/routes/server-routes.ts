@@ -1,5 +1,6 @@
 /** Routes for the server's status, metrics and audit log. */
 import { z } from 'zod';
+import type { StatusAnswer } from '../broker-answers.ts';
 import { type Route, route } from '../http/route.ts';
 import { measuredAlarms } from '../metrics/alarm-metrics.ts';
 import { measure } from '../metrics/measure.ts';
@@ -54,7 +55,7 @@ export const serverRoutes: readonly Route[] = [
       homes: z.int().optional().describe('The number of homes, if there are several.'),
       hasUsers: z.boolean().describe('Whether there is an authenticator `store`, for `/users`.'),
     }),
-    run: (_, { broker, version, urls, isNative, users }) => ({
+    run: (_, { broker, version, urls, isNative, users }): StatusAnswer => ({
       version,
       phase: broker.inspector.phase,
       storage: broker.inspector.storage ?? null,

@@ -1,15 +1,20 @@
 /** Publishes raised and cleared alarms to `$SYS/alarms`, where a flow or a client picks them up. */
 import type { Timer } from '@godwit/runtime';
 import type { AdminSystem } from '../admin-system.ts';
-import type { Alarm } from '../alarm.ts';
+import type { Alarm } from '../alarms/alarm.ts';
 
 const intervalMs = 2000;
+
+/** All current alarms of one name. */
+interface AlarmGroup extends Pick<Alarm, 'name' | 'severity' | 'message'> {
+  readonly alarms: readonly Pick<Alarm, 'code' | 'facts' | 'home'>[];
+}
 
 export class AlarmPublisher {
   readonly #system: AdminSystem;
   readonly #read: () => readonly Alarm[];
   /** The published alarms by name. Messages contain changing numbers, so they are not compared. */
-  readonly #raised = new Map<string, Alarm>();
+  readonly #raised = new Map<string, AlarmGroup>();
   #timer: Timer;
 
   constructor(system: AdminSystem, read: () => readonly Alarm[]) {
@@ -30,7 +35,12 @@ export class AlarmPublisher {
     for (const [name, alarms] of current) {
       const severity = alarms.some(one => one.severity === 'critical') ? 'critical' : 'warning';
       if (this.#raised.get(name)?.severity === severity) continue;
-      const alarm: Alarm = { name, severity, message: alarms.map(one => one.message).join('\n') };
+      const alarm: AlarmGroup = {
+        name,
+        severity,
+        message: alarms.map(one => one.message).join('\n'),
+        alarms: alarms.map(({ code, facts, home }) => ({ code, facts, home })),
+      };
       // An alarm that nobody could take is tried again.
       if (this.#publish('raised', alarm)) this.#raised.set(name, alarm);
     }
@@ -39,7 +49,7 @@ export class AlarmPublisher {
     }
   }
 
-  #publish(state: 'raised' | 'cleared', alarm: Alarm): boolean {
+  #publish(state: 'raised' | 'cleared', alarm: AlarmGroup): boolean {
     const { broker, clock } = this.#system;
     const time = new Date(clock.wallMs()).toISOString();
     return broker.publish('$SYS/alarms', JSON.stringify({ time, state, ...alarm }), { qos: 1 });

@@ -1,5 +1,6 @@
 /** Remembers since when each alarm has been in a list that is computed anew each second. */
-import type { Alarm } from '../alarm.ts';
+import type { Alarm } from '../alarms/alarm.ts';
+import { alarmSubject } from '../alarms/alarm-subject.ts';
 
 export class AlarmTimes {
   #previous: readonly Alarm[] = [];
@@ -8,7 +9,7 @@ export class AlarmTimes {
   stamp(alarms: readonly Alarm[], nowMs: number): Alarm[] {
     const same = new Map(this.#previous.map(one => [keyOf(one), one.since]));
     const current = new Set(alarms.map(keyOf));
-    // A message may contain counts that change, so an ended alarm of the same shape goes on.
+    // Counts and errors change, so an ended alarm about the same subject goes on.
     const ended = this.#previous.filter(one => !current.has(keyOf(one)));
     const similar = new Map(ended.map(one => [shapeOf(one), one.since]));
     const now = new Date(nowMs).toISOString();
@@ -26,5 +27,5 @@ function keyOf({ name, message }: Alarm): string {
 }
 
 function shapeOf(alarm: Alarm): string {
-  return `${alarm.home} ${keyOf(alarm).replace(/(?<=[ (])\d[\d,.]*(?=[ %)]|$)/g, '#')}`;
+  return `${alarm.home} ${alarmSubject(alarm)}`;
 }

@@ -3,6 +3,7 @@
  * file validates rules from files, tokens and services; it does not evaluate them.
  */
 import { isIP } from 'node:net';
+import type { RulePlace } from '@godwit/broker';
 import type { QoS } from '@godwit/protocol';
 import { isTopicFilter } from './filter-relations.ts';
 
@@ -43,6 +44,8 @@ export interface AclRule extends AclSubject {
   readonly shared?: boolean | undefined;
   /** Where the rule is defined, such as `acl.toml:12` or `token`. */
   readonly place: string;
+  /** The place as data. Absent for a rule of a file. */
+  readonly rulePlace?: RulePlace;
 }
 
 /** An invalid rule. `key` names the invalid key, or is '' for the whole rule. */
@@ -78,7 +81,7 @@ type Table = Readonly<Record<string, unknown>>;
  * @param place the rule's location
  * @throws AclRuleError
  */
-export function aclRule(value: unknown, place: string): AclRule {
+export function aclRule(value: unknown, place: string | RulePlace): AclRule {
   if (!isTable(value))
     throw new AclRuleError('', 'is no table; expected allow or deny, and topics');
   const unknown = Object.keys(value).find(key => !allKeys.includes(key));
@@ -110,16 +113,21 @@ export function aclRule(value: unknown, place: string): AclRule {
     qosMax: qosOf(value.qosMax, isDeny),
     retain: flag(value, 'retain'),
     shared: flag(value, 'shared'),
-    place,
+    ...(typeof place === 'string' ? { place } : { place: place.place, rulePlace: place }),
     ...subject,
   };
 }
 
 /**
  * Parses the rules that a token or a service supplies for one client.
+ * @param owner begins each rule's place
  * @throws AclRuleError for an invalid rule, or a rule that names the clients it applies to
  */
-export function clientRules(value: unknown, place: string): readonly AclRule[] {
+export function clientRules(
+  value: unknown,
+  source: RulePlace['source'],
+  owner: string = source,
+): readonly AclRule[] {
   if (!Array.isArray(value) || value.length > rulesPerClientMax) {
     throw new AclRuleError('acl', `is no list of at most ${rulesPerClientMax} rules`);
   }
@@ -129,7 +137,9 @@ export function clientRules(value: unknown, place: string): readonly AclRule[] {
       throw new AclRuleError(foreign, `is no key of a client's own rule`);
     }
   }
-  return value.map((one, at) => aclRule(one, `${place}, rule ${at + 1}`));
+  return value.map((one, at) =>
+    aclRule(one, { place: `${owner}, rule ${at + 1}`, source, ruleNumber: at + 1 }),
+  );
 }
 
 /** Fills in all variables of a filter. */

@@ -5,6 +5,7 @@
 
 import type { ConnectRequest } from '@godwit/broker';
 import type { Authenticator, Verdict } from '../chain/authenticator.ts';
+import { because } from '../chain/verdict-reason.ts';
 import { type SubjectFormat, spellSubject } from './spell-subject.ts';
 
 /** CN, the whole subject (RFC 4514), or the one alternative name of a kind. */
@@ -26,15 +27,16 @@ export class CertificateAuthenticator implements Authenticator {
   }
 
   authenticate({ peerCertificate }: ConnectRequest): Verdict {
-    if (peerCertificate === undefined) return { verdict: 'ignore', why: 'no certificate' };
+    if (peerCertificate === undefined)
+      return { verdict: 'ignore', ...because('no-certificate', {}) };
     const names = this.#names(peerCertificate);
     if (names.length === 0) {
-      return { verdict: 'ignore', why: `the certificate has no ${this.#from}` };
+      return { verdict: 'ignore', ...because('certificate-without-name', { field: this.#from }) };
     }
     const [username, ...others] = names;
     // A name is quoted when it contains characters that would make it look like several.
     if (others.length > 0 || username === '' || username.startsWith('"')) {
-      return { verdict: 'deny', why: `the certificate’s ${this.#from} is not one plain name` };
+      return { verdict: 'deny', ...because('certificate-name-unusable', { field: this.#from }) };
     }
     return { verdict: 'allow', username };
   }

@@ -15,6 +15,7 @@ import { type Clock, isThenable, systemClock, type Timer, timeoutAfter } from '@
 import { Identity } from '../acl/identity.ts';
 import type { Allowed, Authenticator, Verdict } from './authenticator.ts';
 import { GateFullError } from './gate.ts';
+import { because, type VerdictReason } from './verdict-reason.ts';
 
 export interface ChainLink {
   readonly authenticator: Authenticator;
@@ -38,10 +39,9 @@ export interface AuthenticatorChainOptions {
 }
 
 /** One authenticator's verdict. */
-export interface ChainStep {
+export interface ChainStep extends VerdictReason {
   readonly authenticator: string;
   readonly verdict: Verdict['verdict'] | 'error';
-  readonly why: string;
 }
 
 export interface ChainDecision {
@@ -76,22 +76,31 @@ export class AuthenticatorChain {
       try {
         const verdict = await this.#inTime(authenticator, request, attempt);
         if (verdict.verdict === 'allow') {
-          steps.push({ authenticator: name, verdict: 'allow', why: 'knows the client' });
+          steps.push({ authenticator: name, verdict: 'allow', ...because('known', {}) });
           return { answer: welcome(name, verdict), steps };
         }
-        const { why } = verdict;
-        steps.push({ authenticator: name, verdict: verdict.verdict, why });
+        const { why, code, facts } = verdict;
+        steps.push({
+          authenticator: name,
+          verdict: verdict.verdict,
+          why,
+          ...(code && { code, facts }),
+        });
         if (verdict.verdict === 'deny') {
           const { reasonCode = ReasonCode.badUserNameOrPassword } = verdict;
           return { answer: { reasonCode }, steps };
         }
       } catch (error) {
         if (attempt?.isAbandoned()) {
-          steps.push({ authenticator: name, verdict: 'ignore', why: 'the client has given up' });
+          steps.push({ authenticator: name, verdict: 'ignore', ...because('abandoned', {}) });
           return refused(ReasonCode.serverUnavailable, steps);
         }
-        const why = error instanceof Error ? error.message : String(error);
-        steps.push({ authenticator: name, verdict: 'error', why });
+        const facts = { error: error instanceof Error ? error.message : String(error) };
+        steps.push({
+          authenticator: name,
+          verdict: 'error',
+          ...because('authenticator-failed', facts),
+        });
         if (error instanceof GateFullError) return refused(ReasonCode.serverBusy, steps);
         if (onError === 'refuse' || this.#isClosed)
           return refused(ReasonCode.serverUnavailable, steps);
@@ -113,13 +122,13 @@ export class AuthenticatorChain {
     const isAllowed = isAsked && (await this.#allowsAnonymous(request));
     const authenticator = 'anonymous';
     if (isAllowed) {
-      steps.push({ authenticator, verdict: 'allow', why: 'may connect without a name' });
+      steps.push({ authenticator, verdict: 'allow', ...because('anonymous-allowed', {}) });
       const identity = new Identity({ source: authenticator, isAnonymous: true });
       const answer = { reasonCode: ReasonCode.success, isAnonymous: true, identity } as const;
       return { answer, steps };
     }
-    const why = isAsked ? 'must not connect without a name' : 'nobody knows the client';
-    steps.push({ authenticator, verdict: 'deny', why });
+    const reason = because(isAsked ? 'anonymous-refused' : 'unknown-to-all', {});
+    steps.push({ authenticator, verdict: 'deny', ...reason });
     return refused(isAsked ? ReasonCode.notAuthorized : ReasonCode.badUserNameOrPassword, steps);
   }
 

@@ -2,6 +2,7 @@
 import type { AuthMethod, Awaitable, ConnectRequest, RefusalCode } from '@godwit/broker';
 import type { IdentityOptions } from '../acl/identity.ts';
 import type { GateAttempt } from './gate.ts';
+import type { VerdictReason } from './verdict-reason.ts';
 
 /** The client is authenticated. */
 export interface Allowed extends Omit<IdentityOptions, 'source' | 'isAnonymous'> {
@@ -13,19 +14,15 @@ export interface Allowed extends Omit<IdentityOptions, 'source' | 'isAnonymous'>
 }
 
 /** Refuses the client without asking further authenticators. */
-export interface Denied {
+export interface Denied extends VerdictReason {
   readonly verdict: 'deny';
   /** 0x86, bad user name or password, by default. */
   readonly reasonCode?: RefusalCode;
-  /** The reason, for logs. Must not contain a secret. */
-  readonly why: string;
 }
 
 /** This authenticator does not know the client, so the next one is asked. */
-export interface Ignored {
+export interface Ignored extends VerdictReason {
   readonly verdict: 'ignore';
-  /** The reason, for logs. Must not contain a secret. */
-  readonly why: string;
 }
 
 export type Verdict = Allowed | Denied | Ignored;

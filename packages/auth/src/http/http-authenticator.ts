@@ -9,6 +9,7 @@ import { type Clock, type Random, systemClock, systemRandom } from '@godwit/runt
 import { clientRules } from '../acl/acl-rule.ts';
 import type { Authenticator, Verdict } from '../chain/authenticator.ts';
 import { Gate, type GateAttempt } from '../chain/gate.ts';
+import { because } from '../chain/verdict-reason.ts';
 import { passwordText } from '../password/password-text.ts';
 import { boundedFetch } from './bounded-fetch.ts';
 
@@ -70,7 +71,7 @@ export class HttpAuthenticator implements Authenticator {
 
   async authenticate(request: ConnectRequest, attempt?: GateAttempt): Promise<Verdict> {
     if (request.password !== undefined && passwordText(request.password) === undefined) {
-      return { verdict: 'ignore', why: 'the password is not UTF-8' };
+      return { verdict: 'ignore', ...because('service-password-not-text', {}) };
     }
     const { cacheSeconds = 0, cacheDeniedSeconds = 0 } = this.#options;
     const body = bodyOf(request);
@@ -118,7 +119,8 @@ export class HttpAuthenticator implements Authenticator {
     const bounds = { timeoutMs, bytesMax: answerBytesMax, clock: this.#clock, signal };
     const init = { method: 'POST', headers, body, ca };
     const { status, text } = await boundedFetch(url, init, bounds);
-    if (status === 401 || status === 403) return { verdict: 'deny', why: `HTTP ${status}` };
+    if (status === 401 || status === 403)
+      return { verdict: 'deny', ...because('service-status', { status }) };
     if (status !== 200) throw new Error(`answered HTTP ${status}; expected 200, 401 or 403`);
     return verdictOf(text);
   }
@@ -142,8 +144,8 @@ function bodyOf(request: ConnectRequest): string {
 function verdictOf(text: string): Verdict {
   const answer = objectOf(text);
   const { result, username, acl, expiresAt } = answer;
-  if (result === 'ignore') return { verdict: 'ignore', why: 'it does not know the client' };
-  if (result === 'deny') return { verdict: 'deny', why: 'it refuses the client' };
+  if (result === 'ignore') return { verdict: 'ignore', ...because('service-ignored', {}) };
+  if (result === 'deny') return { verdict: 'deny', ...because('service-denied', {}) };
   if (result !== 'allow') throw new Error('result: expected "allow", "deny" or "ignore"');
   if (username !== undefined && (typeof username !== 'string' || username === '')) {
     throw new Error('username: expected a text');

@@ -16,6 +16,7 @@ import {
 import { AclRuleError, clientRules } from '../acl/acl-rule.ts';
 import { Identity } from '../acl/identity.ts';
 import type { Allowed, Authenticator, Denied, Verdict } from '../chain/authenticator.ts';
+import { because } from '../chain/verdict-reason.ts';
 import { passwordText } from '../password/password-text.ts';
 import { publicAlgorithms } from './file-key.ts';
 import { fileKey, type JwtKey, type JwtKeySource } from './jwt-key.ts';
@@ -109,11 +110,11 @@ export class JwtAuthenticator implements Authenticator {
     const isName = this.#options.tokenIn === 'username';
     const token = isName ? username : passwordText(password);
     if (token === undefined || token.length > tokenLengthMax || !form.test(token)) {
-      return { verdict: 'ignore', why: 'no token' };
+      return { verdict: 'ignore', ...because('no-token', {}) };
     }
     const { issuer } = this.#options;
     if (issuer !== undefined && issuerOf(token) !== issuer) {
-      return { verdict: 'ignore', why: 'no token of this issuer' };
+      return { verdict: 'ignore', ...because('unknown-issuer', {}) };
     }
     return this.#verified(token);
   }
@@ -151,7 +152,7 @@ export class JwtAuthenticator implements Authenticator {
       });
       const username = claimOf(payload, this.#options.usernameClaim ?? 'sub');
       if (typeof username !== 'string' || username === '') {
-        return { verdict: 'deny', why: 'the token names no user' };
+        return { verdict: 'deny', ...because('token-without-user', {}) };
       }
       const acl = claimOf(payload, aclClaim);
       return {
@@ -164,7 +165,8 @@ export class JwtAuthenticator implements Authenticator {
       };
     } catch (error) {
       const isFault = error instanceof errors.JOSEError && tokenFaults.includes(error.code);
-      if (isFault || error instanceof AclRuleError) return { verdict: 'deny', why: error.message };
+      if (isFault || error instanceof AclRuleError)
+        return { verdict: 'deny', ...because('token-invalid', { error: error.message }) };
       throw error;
     }
   }

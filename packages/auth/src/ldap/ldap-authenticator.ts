@@ -7,6 +7,7 @@ import { type ConnectRequest, customerOf } from '@godwit/broker';
 import { type Client, type Entry, InvalidCredentialsError, NoSuchObjectError } from 'ldapts';
 import type { Authenticator, Verdict } from '../chain/authenticator.ts';
 import { Gate, type GateAttempt } from '../chain/gate.ts';
+import { because } from '../chain/verdict-reason.ts';
 import { passwordText } from '../password/password-text.ts';
 import { nameAttribute } from './name-attribute.ts';
 import { type DirectoryOptions, withDirectory } from './with-directory.ts';
@@ -38,8 +39,8 @@ export interface LdapOptions extends DirectoryOptions {
 }
 
 const groupsMax = 1_000;
-const wrong: Verdict = { verdict: 'deny', why: 'wrong password' };
-const unknown: Verdict = { verdict: 'ignore', why: 'no such user' };
+const wrong: Verdict = { verdict: 'deny', ...because('wrong-password', {}) };
+const unknown: Verdict = { verdict: 'ignore', ...because('unknown-user', {}) };
 
 export class LdapAuthenticator implements Authenticator {
   readonly name: string;
@@ -66,12 +67,12 @@ export class LdapAuthenticator implements Authenticator {
   ): Promise<Verdict> {
     // RFC 4513, section 5.1.2: a bind without password succeeds, and proves nothing
     if (!username || password === undefined || password.length === 0) {
-      return { verdict: 'ignore', why: 'no user name and password' };
+      return { verdict: 'ignore', ...because('no-password', {}) };
     }
     const text = passwordText(password);
     // A directory written in C may cut the password at a NUL, down to an empty one.
     if (text === undefined || text.includes('\0')) {
-      return { verdict: 'ignore', why: 'the password is not UTF-8 text' };
+      return { verdict: 'ignore', ...because('ldap-password-not-text', {}) };
     }
     return this.#gate.run(() => this.#check(username, text), customerOf(remoteAddress), attempt);
   }
@@ -125,7 +126,7 @@ export class LdapAuthenticator implements Authenticator {
     const [username, ...others] = valuesOf(entry, this.#nameFrom);
     if (username === undefined) throw new Error(`no ${this.#nameFrom} can be read in the entry`);
     if (others.length > 0) {
-      return { verdict: 'deny', why: `the entry has several names in ${this.#nameFrom}` };
+      return { verdict: 'deny', ...because('ldap-several-names', { field: this.#nameFrom }) };
     }
     const groups = groupAttribute === undefined ? [] : valuesOf(entry, groupAttribute);
     return { verdict: 'allow', username, groups: groups.slice(0, groupsMax) };

@@ -10,14 +10,15 @@ import { type Random, systemRandom } from '@godwit/runtime';
 import { Identity } from '../acl/identity.ts';
 import type { Allowed, Authenticator, Verdict } from '../chain/authenticator.ts';
 import type { Gate, GateAttempt } from '../chain/gate.ts';
+import { because, type VerdictReason } from '../chain/verdict-reason.ts';
 import { type ScramCredential, type ScramHash, scramHashes } from '../scram/scram-credential.ts';
 import { type ScramOptions, scramMethod } from '../scram/scram-method.ts';
 import type { User } from './user-file.ts';
 import { PasswordFile, type UserList } from './user-list.ts';
 
-const noPassword: Verdict = { verdict: 'ignore', why: 'no user name and password' };
-const unknown: Verdict = { verdict: 'ignore', why: 'no such user' };
-const wrong: Verdict = { verdict: 'deny', why: 'wrong password' };
+const noPassword: Verdict = { verdict: 'ignore', ...because('no-password', {}) };
+const unknown: Verdict = { verdict: 'ignore', ...because('unknown-user', {}) };
+const wrong: Verdict = { verdict: 'deny', ...because('wrong-password', {}) };
 
 export class PasswordAuthenticator implements Authenticator {
   readonly name: string;
@@ -71,8 +72,9 @@ export class PasswordAuthenticator implements Authenticator {
     );
     if (user === undefined) return unknown;
     if (!isRight) return wrong;
-    const why = whyRefused(user, clientId);
-    if (why !== null) return { verdict: 'deny', reasonCode: ReasonCode.notAuthorized, why };
+    const reason = whyRefused(user, clientId);
+    if (reason !== null)
+      return { verdict: 'deny', reasonCode: ReasonCode.notAuthorized, ...reason };
     return { verdict: 'allow', ...this.#known(username, user, clientId) };
   }
 
@@ -137,8 +139,8 @@ export class PasswordAuthenticator implements Authenticator {
 }
 
 /** Why a user with the right password is refused; null if the user may connect. */
-export function whyRefused(user: User, clientId: string): string | null {
-  if (user.disabled) return 'the user is disabled';
+export function whyRefused(user: User, clientId: string): VerdictReason | null {
+  if (user.disabled) return because('user-disabled', {});
   if ((user.clientId ?? clientId) === clientId) return null;
-  return `the user may use only the client identifier ${JSON.stringify(user.clientId)}`;
+  return because('wrong-client-id', { clientId: user.clientId! });
 }

@@ -104,7 +104,7 @@ export function changedUser(name: string, old: UserRecord | null, change: UserCh
 export function storedUser(name: string, record: UserRecord): StoredUser | null {
   const user = userOf(record.hash, record.groups);
   const rules: readonly AclRule[] | undefined =
-    record.rules && clientRules(record.rules, `user ${name}`);
+    record.rules && clientRules(record.rules, 'user', `user ${name}`);
   return user && { ...record, ...user, rules, record };
 }
 
@@ -131,7 +131,7 @@ function checkRules(rules: readonly object[]): void {
   }
   for (const [at, rule] of rules.entries()) {
     try {
-      clientRules([rule], '');
+      clientRules([rule], 'user');
     } catch (error) {
       if (!(error instanceof AclRuleError)) throw error;
       throw new UserFieldError(`rules.${at}${error.key && `.${error.key}`}`, error.message);

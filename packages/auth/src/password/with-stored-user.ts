@@ -4,6 +4,7 @@
  */
 import { isDeepStrictEqual } from 'node:util';
 import { Identity, type Revision } from '../acl/identity.ts';
+import type { VerdictReason } from '../chain/verdict-reason.ts';
 import { whyRefused } from './password-authenticator.ts';
 import type { User } from './user-file.ts';
 
@@ -18,9 +19,14 @@ export interface StoredUserLink {
 }
 
 /** Why the stored user keeps a client with a verified name out; null if it does not. */
-export function whyStoredUserRefuses(link: StoredUserLink, clientId: string): string | null {
+export function storedUserRefusal(link: StoredUserLink, clientId: string): VerdictReason | null {
   const user = link.user();
   return user && (user.disabled || link.givesRights()) ? whyRefused(user, clientId) : null;
+}
+
+/** The words of {@link storedUserRefusal}. */
+export function whyStoredUserRefuses(link: StoredUserLink, clientId: string): string | null {
+  return storedUserRefusal(link, clientId)?.why ?? null;
 }
 
 export function withStoredUser(
@@ -46,7 +52,7 @@ export function withStoredUser(
     },
     stillHolds: () =>
       verified.stillHolds() &&
-      whyStoredUserRefuses(link, clientId) === null &&
+      storedUserRefusal(link, clientId) === null &&
       // Sessions and mount points hold copies of the attributes, which only a new login renews.
       isDeepStrictEqual(granting()?.attributes, attributes),
   });

@@ -20,6 +20,7 @@ import type { ClientInfo, ConnectRefusal } from '../hooks/hook-types.ts';
 import type { AccessHooks } from '../hooks/hooks.ts';
 import type { RefusalCause } from '../refusals/causes.ts';
 import { causeOf } from '../refusals/causes.ts';
+import type { RefusalFacts } from '../refusals/refusal-facts.ts';
 import type { Route } from '../routing/route.ts';
 import { leaveReason } from '../session/departure.ts';
 import type { Outlet } from '../session/outlet.ts';
@@ -147,8 +148,9 @@ export class Connection extends ReadingSide implements StreamHandlers, Outlet {
   }
 
   /** Tells the operator why the connection is about to end. */
-  explainEnd(cause: RefusalCause, detail = ''): void {
-    if (this.phase < Phase.closing) this.context.refusals.note(this.client, { cause, detail });
+  explainEnd(cause: RefusalCause, detail = '', facts?: RefusalFacts): void {
+    if (this.phase < Phase.closing)
+      this.context.refusals.note(this.client, { cause, detail, facts });
   }
 
   /** Puts the current limits of the broker and of this client into force. */

@@ -25,6 +25,7 @@ import {
   type ReadPermissions,
 } from '../permissions/read-permissions.ts';
 import { losesSubscriptions } from '../permissions/reauthorize.ts';
+import { refusedWill } from '../refusals/refusal-facts.ts';
 import { hasVariables, isBelow } from '../routing/mount-point.ts';
 import { quotedTopic } from '../routing/topic-text.ts';
 import type { SchemaChecks } from '../schemas/schema-checks.ts';
@@ -146,10 +147,8 @@ export class ConnectChecks {
         const refusal = refusalOf(answer, PacketType.connack);
         this.dropsWill = refusal?.dropsWill === true;
         if (refusal === null || this.dropsWill) return next();
-        this.#connection.explainEnd(
-          'not_authorized',
-          `it may not publish its will to ${will.topic}`,
-        );
+        const { detail, facts } = refusedWill(will.topic);
+        this.#connection.explainEnd('not_authorized', detail, facts);
         return this.#connection.refuse(refusal.reasonCode, refusal);
       },
     );
@@ -163,7 +162,7 @@ export class ConnectChecks {
     if (rejection === null) return next();
     metrics.schemaRefused += 1;
     const why = `its will for ${quotedTopic(will.topic)}; ${rejection.text}`;
-    this.#connection.explainEnd('schema', why);
+    this.#connection.explainEnd('schema', why, { willTopic: will.topic });
     const details = { reasonString: rejection.reasonString };
     return this.#connection.refuse(rejection.reasonCode, details, true);
   }

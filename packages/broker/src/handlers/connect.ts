@@ -29,6 +29,7 @@ import {
 import type { AuthenticateAnswer, ConnectRefusal, Welcome } from '../hooks/hook-types.ts';
 import type { Latencies } from '../metrics/latencies.ts';
 import type { Presence } from '../presence/presence.ts';
+import { refusedByPolicy } from '../refusals/refusal-facts.ts';
 import { hasVariables } from '../routing/mount-point.ts';
 import type { OtherHomes } from '../routing/other-homes.ts';
 import { neverExpires, type Session } from '../session/session.ts';
@@ -258,9 +259,9 @@ export class ConnectHandler {
       if (!admission.isBanned(connection.client)) return true;
       connection.refuse(ReasonCode.banned);
     } else {
-      const message = 'the client has no user name, and usernameAsClientId is true';
-      hookRunner.report(client, ReasonCode.notAuthorized, message);
-      connection.explainEnd('not_authorized', message);
+      const { detail, facts } = refusedByPolicy('no-name-for-client-id');
+      hookRunner.report(client, ReasonCode.notAuthorized, detail);
+      connection.explainEnd('not_authorized', detail, facts);
       connection.refuse(ReasonCode.notAuthorized);
     }
     return false;

@@ -29,7 +29,10 @@ export function mountWill(
   will.topic = mountPoint + will.topic;
   const refusal = willRefusal(will, client, rules);
   if (refusal !== 0)
-    context.refusals.note(client, { detail: `its will for ${quotedTopic(will.topic)}` });
+    context.refusals.note(client, {
+      detail: `its will for ${quotedTopic(will.topic)}`,
+      facts: { willTopic: will.topic },
+    });
   return refusal;
 }
 

@@ -199,6 +199,9 @@ export const causes: Readonly<Record<RefusalCause, CauseInfo>> = {
   },
 };
 
+/** The closed list of causes. */
+export const refusalCauses = Object.keys(causes) as readonly RefusalCause[];
+
 const byCode = new Map(
   Object.entries(causes).flatMap(([cause, { codes = [] }]) =>
     codes.map(code => [code, cause as RefusalCause] as const),

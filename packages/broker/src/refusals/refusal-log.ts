@@ -5,6 +5,7 @@
 import { ReasonCode } from '@godwit/protocol';
 import { type Clock, callGuarded, warnOnce } from '@godwit/runtime';
 import { causeOf, causes, type RefusalCause } from './causes.ts';
+import type { RefusalFacts } from './refusal-facts.ts';
 
 export const refusalKinds = ['connect', 'disconnect', 'publish', 'subscribe', 'drop'] as const;
 export type RefusalKind = (typeof refusalKinds)[number];
@@ -17,8 +18,8 @@ export interface RefusedClient {
   readonly remotePort?: number;
 }
 
-/** The refusals of one client for one cause. Topic and detail are those of a recent one. */
-export interface RefusalEntry {
+/** The refusals of one client for one cause. Topic, detail and facts are those of a recent one. */
+export interface RefusalEntry extends RefusalFacts {
   kind: RefusalKind;
   cause: RefusalCause;
   reason: string;
@@ -35,7 +36,7 @@ export interface RefusalEntry {
 }
 
 /** The end of a connection that its client did not ask for. */
-export interface ConnectionEnd {
+export interface ConnectionEnd extends RefusalFacts {
   /** `connect`: the client was never accepted. */
   readonly kind: RefusalKind;
   /** `lost`: the socket closed or broke, and the broker had no part in it. */
@@ -50,6 +51,7 @@ const lostReason = 'The connection closed or broke without a DISCONNECT.';
 interface Note {
   readonly detail: string;
   readonly cause?: RefusalCause;
+  readonly facts?: RefusalFacts | undefined;
   /** The topic or filter; absent if the note is about the connection. */
   readonly topic?: string;
 }
@@ -83,8 +85,12 @@ export class RefusalLog {
   }
 
   /** Explains a refusal that is about to happen. The client never sees the note. */
-  note(client: RefusedClient, { detail, cause, topic = '' }: Note): void {
-    setNewest(this.#notes, noteKey(client, topic), { detail: shortCopy(detail), cause });
+  note(client: RefusedClient, { detail, cause, facts, topic = '' }: Note): void {
+    setNewest(this.#notes, noteKey(client, topic), {
+      detail: shortCopy(detail),
+      cause,
+      facts: shortFacts(facts),
+    });
   }
 
   /**
@@ -106,6 +112,7 @@ export class RefusalLog {
       cause: isLost ? 'lost' : cause,
       reason: isLost ? lostReason : causes[cause].reason,
       detail: note?.detail ?? '',
+      ...note?.facts,
       client: {
         clientId,
         username: username && this.#shownUsername(username),
@@ -217,6 +224,7 @@ export class RefusalLog {
       count: 0,
       firstAtMs: nowMs,
       lastAtMs: nowMs,
+      ...(isExplained ? note.facts : undefined),
     };
   }
 }
@@ -230,6 +238,13 @@ function setNewest<T>(map: Map<string, T>, key: string, value: T): void {
   map.delete(key);
   if (map.size >= entriesMax) map.delete(map.keys().next().value!);
   map.set(key, value);
+}
+
+/** Shortens the will's topic, which is the only fact that a client chooses. */
+function shortFacts(facts: RefusalFacts | undefined): RefusalFacts | undefined {
+  return facts?.willTopic === undefined
+    ? facts
+    : { ...facts, willTopic: shortCopy(facts.willTopic) };
 }
 
 /** Shortens a text. A plain slice would keep the long original in memory. */

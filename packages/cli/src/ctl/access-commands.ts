@@ -1,4 +1,6 @@
 /** The `ctl` commands for bans and access rules. */
+
+import type { Explanation } from '@godwit/admin';
 import { UsageError } from '../usage-error.ts';
 import {
   assignments,
@@ -10,13 +12,6 @@ import {
   repeated,
   say,
 } from './ctl-command.ts';
-
-interface Explanation {
-  readonly isAllowed: boolean;
-  readonly reasonCode: number;
-  readonly why: string;
-  readonly steps: readonly { authenticator: string; verdict: string; why: string }[];
-}
 
 export const accessCommands: readonly CtlCommand[] = [
   listing({

@@ -1,7 +1,22 @@
-/** The alarms of one flow. `critical` means that messages are being lost or that a person has to act. */
+/** The alarms of flows. `critical` means that messages are being lost or that a person has to act. */
 import type { Flow } from './flow.ts';
 
+/** The facts of each code. */
+interface Facts {
+  'flow-all-paused': Record<string, never>;
+  'flow-gone': { flow: string; count: number };
+  'flow-error': { flow: string; state: string; error: string };
+  'flow-paused': { flow: string };
+  'flow-dropping': { flow: string; count: number };
+  /** `percent` is the used part of `bytesMax`. */
+  'flow-almost-full': { flow: string; percent: number };
+  'flow-dead-letters': { flow: string; count: number };
+  'flow-dead-letters-lost': { flow: string; count: number };
+}
+
 export interface FlowAlarm {
+  readonly code?: keyof Facts;
+  readonly facts?: Readonly<Facts[keyof Facts]>;
   readonly severity: 'warning' | 'critical';
   readonly message: string;
   /** Absent where the message itself says what to do. */
@@ -11,33 +26,68 @@ export interface FlowAlarm {
 /** A flow with less of its `bytesMax` free raises an alarm. */
 const roomMin = 0.1;
 
-export function* alarmsOf(flow: Flow): Generator<FlowAlarm> {
-  const { name, state, error, room, waitingMessages, deadLetters, counts } = flow.status();
-  const { monitor, dead } = flow.parts;
-  const alarm = (isCritical: boolean, text: string, nextStep?: string): FlowAlarm => ({
-    severity: isCritical ? 'critical' : 'warning',
-    message: `flow ${name} ${text}`,
-    ...(nextStep && { nextStep }),
-  });
+export const copyAdvice: string =
+  'the data was copied, restored or moved; run "godwit ctl flows continue" if this broker ' +
+  'replaces the original, or "godwit ctl flows new" if it is a copy';
+
+const wordings: { readonly [Code in keyof Facts]: (facts: Facts[Code]) => FlowAlarm } = {
+  'flow-all-paused': () => ({
+    severity: 'critical',
+    message: `all flows are paused: ${copyAdvice}`,
+  }),
+  'flow-gone': ({ flow, count }) => ({
+    severity: 'warning',
+    message: `flow ${flow} has left the configuration with ${count} messages waiting`,
+  }),
+  'flow-error': ({ flow, state, error }) => ({
+    severity: state === 'waiting' ? 'warning' : 'critical',
+    message: `flow ${flow} ${state === 'failed' ? 'has' : 'is'} ${state}: ${error}`,
+  }),
+  'flow-paused': ({ flow }) => ({
+    severity: 'warning',
+    message: `flow ${flow} was paused by an operator`,
+    nextStep: `run "godwit ctl flow ${flow} resume"`,
+  }),
+  'flow-dropping': ({ flow, count }) => ({
+    severity: 'critical',
+    message: `flow ${flow} drops messages (${count} so far)`,
+  }),
+  'flow-almost-full': ({ flow, percent }) => ({
+    severity: percent >= 100 ? 'critical' : 'warning',
+    message: `flow ${flow} is almost full: ${100 - percent}% of bytesMax is free`,
+  }),
+  'flow-dead-letters': ({ flow, count }) => ({
+    severity: 'warning',
+    message: `flow ${flow} has ${count} dead ${count === 1 ? 'letter' : 'letters'}`,
+    nextStep: retryStep(flow),
+  }),
+  'flow-dead-letters-lost': ({ flow, count }) => ({
+    severity: 'critical',
+    message: `flow ${flow} has lost its ${count} oldest dead letters`,
+    nextStep: retryStep(flow),
+  }),
+};
+
+export function flowAlarm<Code extends keyof Facts>(code: Code, facts: Facts[Code]): FlowAlarm {
+  return { ...wordings[code](facts), code, facts };
+}
+
+export function* alarmsOf(one: Flow): Generator<FlowAlarm> {
+  const { name: flow, state, error, room, waitingMessages, deadLetters, counts } = one.status();
+  const { monitor, dead } = one.parts;
   if (state === 'gone') {
-    if (waitingMessages > 0)
-      yield alarm(false, `has left the configuration with ${waitingMessages} messages waiting`);
+    if (waitingMessages > 0) yield flowAlarm('flow-gone', { flow, count: waitingMessages });
     return;
   }
-  if (error !== null)
-    yield alarm(state !== 'waiting', `${state === 'failed' ? 'has' : 'is'} ${state}: ${error}`);
-  else if (state === 'paused' && waitingMessages > 0)
-    yield alarm(false, 'was paused by an operator', `run "godwit ctl flow ${name} resume"`);
-  if (monitor.isDropping) yield alarm(true, `drops messages (${counts.dropped} so far)`);
+  if (error !== null) yield flowAlarm('flow-error', { flow, state, error });
+  else if (state === 'paused' && waitingMessages > 0) yield flowAlarm('flow-paused', { flow });
+  if (monitor.isDropping) yield flowAlarm('flow-dropping', { flow, count: counts.dropped });
   else if (room < roomMin)
-    yield alarm(room < 0.01, `is almost full: ${Math.floor(room * 100)}% of bytesMax is free`);
-  const retry = `remove the cause that "godwit ctl dead ${name}" shows, and run "godwit ctl retry ${name}"`;
-  if (dead.evicted > 0)
-    yield alarm(true, `has lost its ${dead.evicted} oldest dead letters`, retry);
-  else if (deadLetters > 0)
-    yield alarm(
-      false,
-      `has ${deadLetters} dead ${deadLetters === 1 ? 'letter' : 'letters'}`,
-      retry,
-    );
+    yield flowAlarm('flow-almost-full', { flow, percent: 100 - Math.floor(room * 100) });
+  if (dead.evicted > 0) yield flowAlarm('flow-dead-letters-lost', { flow, count: dead.evicted });
+  else if (deadLetters > 0) yield flowAlarm('flow-dead-letters', { flow, count: deadLetters });
+}
+
+function retryStep(flow: string): string {
+  return `remove the cause that "godwit ctl dead ${flow}" shows, and run "godwit ctl retry ${flow}"`;
 }

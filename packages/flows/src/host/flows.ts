@@ -37,7 +37,7 @@ import { FlowThread } from '../thread/flow-thread.ts';
 import type { BinaryView } from './binary-view.ts';
 import { DeadLetters, type StoredLetter } from './dead-letters.ts';
 import { Flow, type FlowStatus } from './flow.ts';
-import { alarmsOf, type FlowAlarm } from './flow-alarms.ts';
+import { alarmsOf, copyAdvice, type FlowAlarm, flowAlarm } from './flow-alarms.ts';
 import type { FlowLog, FlowSample } from './flow-monitor.ts';
 import { certificateOf, type FlowHost } from './reader-port.ts';
 import { SavedState } from './saved-state.ts';
@@ -59,10 +59,6 @@ export interface FlowsOptions {
 
 /** Viewing runs in the broker's thread, so it decodes fewer values than a flow. */
 const viewedValuesMax = 5000;
-
-const copyAdvice =
-  'the data was copied, restored or moved; run "godwit ctl flows continue" if this broker ' +
-  'replaces the original, or "godwit ctl flows new" if it is a copy';
 
 /** Methods that take the name of a flow throw RangeError if there is no such flow. */
 export class Flows {
@@ -169,7 +165,7 @@ export class Flows {
   alarms(): FlowAlarm[] {
     const alarms = this.#flows.values().flatMap(alarmsOf).toArray();
     if (!this.isCopy) return alarms;
-    return [{ severity: 'critical', message: `all flows are paused: ${copyAdvice}` }, ...alarms];
+    return [flowAlarm('flow-all-paused', {}), ...alarms];
   }
 
   samples(name: string): readonly FlowSample[] {

@@ -4,10 +4,11 @@
  */
 import type { Explanation, MissingRight, Question } from '@godwit/admin';
 import { type AclDecision, type Authorizer, type ClientAcl, identityOf } from '@godwit/auth';
-import { Broker, type ConnectRequest, isReserved } from '@godwit/broker';
+import { Broker, type ConnectRequest, isReserved, refusedByRule } from '@godwit/broker';
 import { type QoS, ReasonCode, reasonCodeText } from '@godwit/protocol';
 import { type Config, defaultConfig } from '../config/config.ts';
 import { assumedClient } from './assumed-client.ts';
+import { rulePlaceOf } from './rule-place.ts';
 import type { Security } from './security.ts';
 
 /**
@@ -133,7 +134,8 @@ async function explainRefusal(request: Request): Promise<Explanation> {
   const missing = topics.flatMap((one): MissingRight[] => {
     const decision = action === 'publish' ? acl?.publish(one, qos, retain) : acl?.subscribe(one);
     if (decision === undefined || decision.isAllowed) return [];
-    return [{ action, topic: one, deniedBy: decision.rule?.place ?? null }];
+    const rulePlace = decision.rule && rulePlaceOf(decision.rule);
+    return [{ action, topic: one, deniedBy: rulePlace?.place ?? null, rulePlace }];
   });
   const answer =
     missing.length === 0 ? allowed('no right is missing', qos) : refused(ReasonCode.notAuthorized);
@@ -179,7 +181,7 @@ async function explainConnect(
     return { ...refused(ReasonCode.notAuthorized, 'the client identifier is not its own'), steps };
   }
   const why = isNamed ? `let in as ${JSON.stringify(username)}` : 'let in without a name';
-  return { isAllowed: true, reasonCode: 0, why, rule: null, qosMax: null, steps };
+  return { isAllowed: true, reasonCode: 0, why, detail: why, rule: null, qosMax: null, steps };
 }
 
 /**
@@ -190,23 +192,27 @@ function byRule(request: Request, meant: string, decision: AclDecision | undefin
   if (decision === undefined) return allowed(request.unbound, 2);
   const { isAllowed, rule, qosMax } = decision;
   if (isAllowed && rule === null) return allowed('no rule applies', qosMax);
-  const place = rule?.place ?? null;
-  const { why, ...found } = isAllowed
-    ? { ...allowed('', qosMax), why: `allowed by ${place}` }
-    : refused(
-        ReasonCode.notAuthorized,
-        place === null ? 'no rule allows it' : `denied by ${place}`,
-      );
-  const detail = meant === request.topic ? '' : ` (the rules were asked about ${meant})`;
-  return { ...found, why: why + detail, rule: place };
+  const rulePlace = rule && rulePlaceOf(rule);
+  const asked = meant === request.topic ? '' : ` (the rules were asked about ${meant})`;
+  const decided = { rule: rule?.place ?? null, rulePlace };
+  if (!isAllowed) {
+    return {
+      ...refused(ReasonCode.notAuthorized, refusedByRule(rulePlace).detail + asked),
+      ...decided,
+    };
+  }
+  const detail = `by ${decided.rule}${asked}`;
+  return { ...allowed(detail, qosMax), why: `allowed ${detail}`, ...decided };
 }
 
-function allowed(why: string, qosMax: AclDecision['qosMax']): Explanation {
-  return { isAllowed: true, reasonCode: 0, why: `allowed: ${why}`, rule: null, qosMax, steps: [] };
+function allowed(detail: string, qosMax: AclDecision['qosMax']): Explanation {
+  const why = `allowed: ${detail}`;
+  return { isAllowed: true, reasonCode: 0, why, detail, rule: null, qosMax, steps: [] };
 }
 
-function refused(reasonCode: number, detail?: string): Explanation {
-  const reason = `refused: ${reasonCodeText(reasonCode)}`;
-  const why = detail === undefined ? reason : `${reason}: ${detail}`;
-  return { isAllowed: false, reasonCode, why, rule: null, qosMax: null, steps: [] };
+function refused(reasonCode: number, cause?: string): Explanation {
+  const reason = reasonCodeText(reasonCode);
+  const detail = cause === undefined ? reason : `${reason}: ${cause}`;
+  const why = `refused: ${detail}`;
+  return { isAllowed: false, reasonCode, why, detail, rule: null, qosMax: null, steps: [] };
 }

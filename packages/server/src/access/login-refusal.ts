@@ -1,27 +1,48 @@
-/** Says in a sentence why the authenticators refused a client. The log has each one's verdict. */
-import type { ChainDecision } from '@godwit/auth';
+/** Says why the authenticators refused a client, in codes and in a sentence. The log has each verdict. */
+import type { ChainStep } from '@godwit/auth';
+import type { RefusalDetail, VerdictCode } from '@godwit/broker';
 
-/** By the reason that an authenticator gives. */
-const sentences: ReadonlyMap<string, string> = new Map([
-  ['wrong password', 'The user exists, but the password is wrong.'],
-  ['no such user', 'There is no user of this name.'],
-  ['no user name and password', 'It did not send both a user name and a password.'],
-  ['must not connect without a name', 'It sent no login, and anonymous clients are not allowed.'],
-  ['no certificate', 'It showed no certificate.'],
-  ['no token', 'It sent no token.'],
-  ['no token of this issuer', 'Its token is from an unknown issuer.'],
-  ['it does not know the client', 'The login service does not know it.'],
-  ['it refuses the client', 'The login service refused it.'],
-]);
+type Wording = (step: ChainStep) => string;
 
-export function loginRefusal(steps: ChainDecision['steps']): string {
-  const last = steps.at(-1);
+const asSentence: Wording = ({ why }) => `${why[0].toUpperCase()}${why.slice(1)}.`;
+const quoted: Wording = ({ authenticator, why }) =>
+  `The authenticator ${authenticator} refused it: ${why}.`;
+const failed: Wording = ({ authenticator, why }) =>
+  `The authenticator ${authenticator} failed: ${why}.`;
+
+const wordings: Readonly<Record<VerdictCode, Wording>> = {
+  known: quoted,
+  'anonymous-allowed': quoted,
+  'anonymous-refused': () => 'It sent no login, and anonymous clients are not allowed.',
+  'unknown-to-all': quoted,
+  abandoned: asSentence,
+  'authenticator-failed': failed,
+  'no-password': () => 'It did not send both a user name and a password.',
+  'unknown-user': () => 'There is no user of this name.',
+  'wrong-password': () => 'The user exists, but the password is wrong.',
+  'user-disabled': asSentence,
+  'wrong-client-id': asSentence,
+  'no-certificate': () => 'It showed no certificate.',
+  'certificate-without-name': asSentence,
+  'certificate-name-unusable': asSentence,
+  'no-token': () => 'It sent no token.',
+  'unknown-issuer': () => 'Its token is from an unknown issuer.',
+  'token-without-user': asSentence,
+  'token-invalid': quoted,
+  'service-password-not-text': asSentence,
+  'service-ignored': () => 'The login service does not know it.',
+  'service-denied': () => 'The login service refused it.',
+  'service-status': quoted,
+  'ldap-password-not-text': asSentence,
+  'ldap-several-names': asSentence,
+};
+
+export function loginRefusal(steps: readonly ChainStep[]): RefusalDetail {
   // When no authenticator knows the client, their reasons say more than that conclusion.
-  const telling = last?.why === 'nobody knows the client' ? steps.slice(0, -1) : steps.slice(-1);
-  const said = telling.map(({ authenticator, verdict, why }) => {
-    if (verdict === 'error') return `The authenticator ${authenticator} failed: ${why}.`;
-    if (why.startsWith('the ')) return `T${why.slice(1)}.`;
-    return sentences.get(why) ?? `The authenticator ${authenticator} refused it: ${why}.`;
-  });
-  return [...new Set(said)].join(' ') || 'Anonymous clients are not allowed.';
+  const telling = steps.at(-1)?.code === 'unknown-to-all' ? steps.slice(0, -1) : steps.slice(-1);
+  const said = telling.map(step => ((step.code && wordings[step.code]) ?? quoted)(step));
+  return {
+    detail: [...new Set(said)].join(' ') || 'Anonymous clients are not allowed.',
+    facts: { logins: [...new Set(telling.flatMap(({ code }) => code ?? []))] },
+  };
 }

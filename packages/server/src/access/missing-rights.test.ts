@@ -107,5 +107,5 @@ test('a rule set does not solve a refusal on a listener that has its own rule fi
   await site.call('PUT', '/rule-sets/all', { rules: [allow('publish', 'a')] });
   equal(await succeeds(site, 'ada', 'will', 'a'), false);
   const [{ missing }] = (await site.call('GET', '/refused?missing=true')).items;
-  deepEqual(missing, [{ action: 'publish', topic: 'a', deniedBy: null }]);
+  deepEqual(missing, [{ action: 'publish', topic: 'a', deniedBy: null, rulePlace: null }]);
 });

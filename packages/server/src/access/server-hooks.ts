@@ -8,6 +8,8 @@ import {
   type ConnectRequest,
   type Hooks,
   type RefusalLog,
+  refusedByPolicy,
+  refusedByRule,
   shownUsername,
 } from '@godwit/broker';
 import { ReasonCode, reasonCodeText } from '@godwit/protocol';
@@ -20,6 +22,7 @@ import { topicWarnings } from '../log/topic-warnings.ts';
 import { isLocalClient } from '../loopback.ts';
 import { attributesOf } from './attributes-of.ts';
 import { loginRefusal } from './login-refusal.ts';
+import { rulePlaceOf } from './rule-place.ts';
 import type { Security } from './security.ts';
 
 const refusal: AuthenticateAnswer = { reasonCode: ReasonCode.notAuthorized };
@@ -83,9 +86,9 @@ export function accessHooks(
     hooks.isStillWelcome = client =>
       (client.identity !== undefined || security.keepsUnchecked(client)) && isStillWelcome!(client);
     security.onRefusal = ({ client, action, topic, rule }) => {
-      const fields = { ...described(client), topic, rule: rule?.place ?? 'no rule allows it' };
-      const detail = rule ? `denied by ${rule.place}` : 'no rule allows it';
-      note(client, { topic, detail, cause: 'not_authorized' });
+      const { detail, facts } = refusedByRule(rule && rulePlaceOf(rule));
+      const fields = { ...described(client), topic, rule: rule?.place ?? detail };
+      note(client, { topic, detail, facts, cause: 'not_authorized' });
       often.write('info', `not allowed to ${action}`, fields);
     };
     hooks.authenticate = async (request, attempt) => {
@@ -103,7 +106,7 @@ export function accessHooks(
         'refused: there are no authenticators, and allowAnonymous is "never"',
         described(request),
       );
-      note(request, { detail: 'there are no [[authenticators]], and allowAnonymous is "never"' });
+      note(request, refusedByPolicy('no-authenticators'));
       return refusal;
     };
   } else if (auth.allowAnonymous !== 'always') {
@@ -131,7 +134,7 @@ async function decided(
       ({ authenticator, verdict, why }) => `${authenticator}: ${verdict}, ${why}`,
     );
     const fields = { ...described(request), by: by.join('; ') };
-    if (!isAllowed) note(request, { detail: loginRefusal(steps) });
+    if (!isAllowed) note(request, loginRefusal(steps));
     if (isAllowed) log.debug('let in', fields);
     else often.write('info', 'refused', { ...fields, reason: reasonCodeText(answer.reasonCode) });
   }
@@ -151,7 +154,7 @@ function onlyLocal(
   note: RefusalLog['note'],
 ): AuthenticateAnswer {
   if (isLocalClient(request)) return anonymous;
-  note(request, { detail: 'clients on other machines need a login; add [[authenticators]]' });
+  note(request, refusedByPolicy('not-local'));
   often.write('info', 'refused: anonymous clients must be local', described(request));
   return refusal;
 }

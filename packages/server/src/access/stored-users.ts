@@ -4,8 +4,8 @@ import {
   Identity,
   identityOf,
   type StoredUserLink,
+  storedUserRefusal,
   type UserStore,
-  whyStoredUserRefuses,
   withStoredUser,
 } from '@godwit/auth';
 import type { AuthMethod, ClientInfo } from '@godwit/broker';
@@ -33,11 +33,11 @@ export class StoredUsers {
     const { username = request.username, identity } = answer;
     const client = { ...request, username, identity };
     if (!isVerifiedElsewhere(client)) return decision;
-    const why = whyStoredUserRefuses(this.#linkTo(username!), request.clientId);
-    if (why === null) return { answer: { ...answer, identity: this.identityOf(client) }, steps };
+    const reason = storedUserRefusal(this.#linkTo(username!), request.clientId);
+    if (reason === null) return { answer: { ...answer, identity: this.identityOf(client) }, steps };
     return {
       answer: { reasonCode: ReasonCode.notAuthorized },
-      steps: [...steps, { authenticator: source, verdict: 'deny', why }],
+      steps: [...steps, { authenticator: source, verdict: 'deny', ...reason }],
     };
   }
 

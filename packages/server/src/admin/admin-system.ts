@@ -12,6 +12,7 @@ import type { AclRule } from '@godwit/auth';
 import type { Limits } from '@godwit/broker';
 import { systemClock } from '@godwit/runtime';
 import type { Observers } from '../access/observers.ts';
+import { rulePlaceOf } from '../access/rule-place.ts';
 import type { Config } from '../config/config.ts';
 import { ConfigError } from '../config/config-error.ts';
 import type { LoadedConfig } from '../config/config-sources.ts';
@@ -92,8 +93,10 @@ export function adminSystem(server: Administered): AdminSystem {
 }
 
 function shownRule(rule: AclRule): AccessRule {
-  const { place, isDeny, actions, topics, qosMax, retain, shared, isLiteral: _, ...subject } = rule;
-  return { place, isDeny, actions, topics, qosMax, retain, shared, subject };
+  const { place, isDeny, actions, topics, qosMax, retain, shared, ...rest } = rule;
+  const { isLiteral: _literal, rulePlace: _place, ...subject } = rest;
+  const rulePlace = rulePlaceOf(rule);
+  return { place, rulePlace, isDeny, actions, topics, qosMax, retain, shared, subject };
 }
 
 function configurationOf(server: Administered): Configuration {

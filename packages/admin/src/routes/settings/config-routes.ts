@@ -3,6 +3,7 @@ import { optionalLimits } from '@godwit/broker';
 import { z } from 'zod';
 import type { AdminSystem } from '../../admin-system.ts';
 import { noteChanges } from '../../audit-entry.ts';
+import type { LimitAnswer } from '../../broker-answers.ts';
 import type { ConfigReport, Configuration, ConfigValue } from '../../configuration.ts';
 import { Problem } from '../../http/problem.ts';
 import { type Route, route } from '../../http/route.ts';
@@ -93,7 +94,9 @@ export const configRoutes: readonly Route[] = [
       const [values, useOf] = await Promise.all([system.configuration.values(), limitUses(system)]);
       const limits = values.filter(one => /^(limits\.|storage\.bytesMax$)/.test(one.key));
       return {
-        items: limits.map(one => ({ ...one, isBound: isBound(one), ...useOf(one.key) })),
+        items: limits.map(
+          (one): LimitAnswer => ({ ...one, isBound: isBound(one), ...useOf(one.key) }),
+        ),
       };
     },
   }),

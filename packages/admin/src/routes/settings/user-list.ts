@@ -1,6 +1,7 @@
 /** Lists the stored users and those of password files, with a summary of what each may do. */
 import type { ConnectRequest } from '@godwit/broker';
 import type { AdminSystem, UserInfo } from '../../admin-system.ts';
+import type { UserAnswer } from '../../broker-answers.ts';
 
 /** Upper bound on the users that are sorted, because sorting blocks the event loop. */
 export const sortedMax = 20_000;
@@ -49,10 +50,10 @@ export function loginOf(
 export async function withAccess(
   { broker, rightsOf }: AdminSystem,
   users: readonly UserInfo[],
-): Promise<readonly object[]> {
+): Promise<readonly UserAnswer[]> {
   if (rightsOf === undefined) return users;
   const banned = new Set(broker.bans.flatMap(ban => (ban.kind === 'username' ? ban.value : [])));
-  const shown: object[] = [];
+  const shown: UserAnswer[] = [];
   for (const user of users) {
     const { isRestricted, items } = await rightsOf(loginOf(user));
     const allowing = items.filter(({ isDeny, topics }) => !isDeny && topics.length > 0);

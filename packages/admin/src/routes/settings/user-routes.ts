@@ -107,6 +107,7 @@ export const userRoutes: readonly Route[] = [
         z.object({
           source: z.enum(['user', 'rule-set', 'file']),
           ruleSet: z.string().nullable(),
+          ruleNumber: z.int().optional().describe('Counted from 1. Absent for a file.'),
           place: z.string(),
           groups: z.array(z.string()).describe('The groups that the rule is for.'),
           isDeny: z.boolean(),

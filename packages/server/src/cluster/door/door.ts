@@ -4,6 +4,7 @@
  * balancers only test whether a port is open.
  */
 
+import { clusterProblem } from '@godwit/admin';
 import { shareOf } from '@godwit/broker';
 import { Serializer, type Timer } from '@godwit/runtime';
 import type { NodeDrain } from '@godwit/storage-local/replicated';
@@ -95,8 +96,7 @@ export class Door {
   setDrain(drain: NodeDrain | undefined): void {
     if (JSON.stringify(drain) === JSON.stringify(this.#drain)) return;
     this.#drain = drain;
-    const alarm = 'a drain keeps new clients out until "godwit ctl undrain" or a restart';
-    this.#context.alarms.set('drain', drain ? alarm : null);
+    this.#context.alarms.set('drain', drain ? clusterProblem('node-draining', {}) : null);
     void this.#setPorts(this.#arePortsOpen);
   }
 
@@ -140,10 +140,8 @@ export class Door {
   #setPorts(areOpen: boolean): Promise<void> {
     const { alarms, stopping } = this.#context;
     this.#arePortsOpen = areOpen;
-    const cause = this.routes.hasSeveralHomes
-      ? 'most homes are out of reach'
-      : 'no home (active node) is in reach';
-    alarms.set('ports', areOpen ? null : `${cause}; client ports are closed`);
+    const code = this.routes.hasSeveralHomes ? 'most-homes-out-of-reach' : 'home-out-of-reach';
+    alarms.set('ports', areOpen ? null : clusterProblem(code, {}));
     const isListening = areOpen && (!this.#drain || this.#drain.serverReference !== undefined);
     // An inherited socket and a port that the system chose could not be opened again.
     const wanted = this.#wanted.filter(

@@ -94,7 +94,7 @@ export class LinkPort {
       this.#certificates = certificates;
       alarms.set('certificates', null);
     } catch (error) {
-      alarms.set('certificates', `the node keeps its certificates: ${(error as Error).message}`);
+      alarms.setError('certificates', (error as Error).message);
     }
   }
 

@@ -1,4 +1,6 @@
 /** A node's roles for one home: it keeps a copy as a door, takes over, and is a door again. */
+
+import { clusterProblem } from '@godwit/admin';
 import { sleep } from '@godwit/runtime';
 import { EngineError } from '@godwit/storage';
 import {
@@ -10,7 +12,7 @@ import {
 import { ClusterRefusal } from '../membership/node-context.ts';
 import { type HomeReport, silentMs } from '../membership/peers.ts';
 import { HomeTerm } from './home-term.ts';
-import { checkIdentity, lostLogsAlarm } from './join-cluster.ts';
+import { checkIdentity } from './join-cluster.ts';
 import type { HomeParts } from './node-parts.ts';
 
 const stepMs = 100;
@@ -28,8 +30,6 @@ const handOverMs = silentMs + 1_000;
 const distrustMs = 600_000;
 const copyRetryMs = 5_000;
 const copyAlarmMs = 15_000;
-const adoptingAlarm =
-  '"godwit cluster adopt" or "restore" has not finished; if it was interrupted, run it again with --replace';
 
 /** What the placement of several homes asks of this node, for one home. */
 export interface Duty {
@@ -126,7 +126,10 @@ export class Failover {
     if (watch.seen === undefined) return null;
     const home = watch.seen?.record;
     if (home === undefined || home.phase === 'adopting') {
-      alarms.set('data', home === undefined ? lostLogsAlarm : adoptingAlarm);
+      alarms.set(
+        'data',
+        clusterProblem(home === undefined ? 'logs-lost' : 'adoption-unfinished', {}),
+      );
       return null;
     }
     alarms.set('data', null);
@@ -147,7 +150,7 @@ export class Failover {
       if (code !== 'io') folder.restart();
       if (error instanceof StaleCopyError)
         this.#parts.log.info(`${this.#parts.label}rebuilding the copy`, { reason: message });
-      if (!isPassing || this.#isCopyLate) alarms.set('copy', `cannot update the copy: ${message}`);
+      if (!isPassing || this.#isCopyLate) alarms.setError('copy', message);
       this.#hasCopyFailed ||= !isPassing;
       if (!isPassing) await sleep(clock, copyRetryMs, stopping);
       return null;
@@ -206,7 +209,7 @@ export class Failover {
       this.distrustedUntilMs = clock.monotonicMs() + (isOwnFault ? distrustMs : 0);
       // A fault of the node itself, such as a missing file, would spoil its next takeover too.
       isDiskSuspect = error !== lease.error;
-      if (isDiskSuspect) alarms.set('term', `its last term as the home failed: ${message}`);
+      if (isDiskSuspect) alarms.setError('term', message);
     }
     this.term = null;
     this.#copiedMs = clock.monotonicMs();

@@ -71,7 +71,7 @@ export class HomeReplicas {
     const { clock, homeLogs, cluster, log, alarms, machines } = this.#parts;
     let wereBehind: readonly string[] = [];
     while (!signal.aborted) {
-      alarms.set('replicas', this.#keeper.fault);
+      alarms.setError('replicas', this.#keeper.fault);
       try {
         // While a replica is damaged, the keeper chooses the leaders.
         const { leaders, behind } = this.#keeper.isDamaged

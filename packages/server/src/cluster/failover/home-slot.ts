@@ -24,7 +24,7 @@ export class HomeSlot {
       key,
       label,
       homeLogs: node.logs.ofHome(key),
-      alarms: new NodeAlarms(node.log, label),
+      alarms: new NodeAlarms(node.log, home, label),
       stopping: AbortSignal.any([node.stopping, this.#removing.signal]),
     };
     setMaxListeners(32, context.stopping);

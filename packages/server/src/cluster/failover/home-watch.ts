@@ -2,6 +2,8 @@
  * Follows one home's record, keeps this node linked to that home, and notices when the log servers
  * have no quorum. It never touches the disk, so a node with a failed disk is still a door.
  */
+
+import { clusterProblem } from '@godwit/admin';
 import { sleep } from '@godwit/runtime';
 import { EngineError } from '@godwit/storage';
 import { readHome, type SeenHome } from '@godwit/storage-local/replicated';
@@ -166,16 +168,16 @@ export class HomeWatch {
     const { alarms, logs } = this.#context;
     if (error === null) alarms.set('quorum', null);
     else if (this.#isOutage) {
-      const servers = logs.servers.map(one => `${one.url} (${one.error ?? 'connected'})`);
+      const servers = logs.servers.map(({ url }) => url);
+      const reasons = logs.servers.map(one => one.error ?? 'connected');
       const { message } = (error.cause ?? error) as Error;
-      alarms.set('quorum', `no quorum of the log servers ${servers.join(', ')}: ${message}`);
+      alarms.set('quorum', clusterProblem('no-quorum', { servers, reasons, error: message }));
     }
     const uplink = this.#uplink;
     if (uplink === null || uplink.downMs < isolatedMs) alarms.set('link', null);
-    else
-      alarms.set(
-        'link',
-        `cannot link to node ${uplink.home.node} at ${uplink.home.link}: ${uplink.error}`,
-      );
+    else {
+      const { node: peer, link: address } = uplink.home;
+      alarms.set('link', clusterProblem('no-link', { peer, address, error: `${uplink.error}` }));
+    }
   }
 }

@@ -1,6 +1,7 @@
 /** The start of a node: it waits for the log servers, refuses a bad setup, and founds a new cluster. */
 
 import { randomUUID } from 'node:crypto';
+import { clusterProblem } from '@godwit/admin';
 import { sleep } from '@godwit/runtime';
 import { emptyHome, HomeLease, type HomeRecord } from '@godwit/storage-local/replicated';
 import { checkServers } from '../membership/check-servers.ts';
@@ -13,10 +14,6 @@ const stepMs = 250;
 const listenMs = 1_500;
 /** A log server that is just starting or stopping may fail a check or two. */
 const failedChecksMax = 4;
-
-export const lostLogsAlarm: string =
-  'the log servers have no data of this cluster, but nodes have copies; ' +
-  'bring back that of the last home with "godwit cluster adopt"';
 
 /** Resolves when the node may take part, or stops. Rejects with `ClusterRefusal`. */
 export async function joinCluster(parts: HomeParts): Promise<void> {
@@ -89,7 +86,7 @@ export function clockFault(leads: ReadonlyMap<string, number>): string | null {
 async function found({ folder, peers, alarms, logs, clock, linkPort }: HomeParts): Promise<void> {
   const hasCopies =
     folder.clusterId !== null || peers.reports.some(peer => peer.copyUpdatedAtMs !== null);
-  alarms.set('data', hasCopies ? lostLogsAlarm : null);
+  alarms.set('data', hasCopies ? clusterProblem('logs-lost', {}) : null);
   if (hasCopies) return;
   const first = { phase: 'released', ca: linkPort.certificates?.authorities ?? [] } as const;
   // If this fails, another node was first or the next step tries again.

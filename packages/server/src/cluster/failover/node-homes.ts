@@ -1,5 +1,6 @@
 /** The homes of the cluster, on one node. It follows the log of shares, and gives each its duty. */
 
+import { clusterProblem } from '@godwit/admin';
 import { plannedMoves, type ShareMap } from '@godwit/broker';
 import { Serializer, sleep } from '@godwit/runtime';
 import { firstHomeKey } from '@godwit/storage-local/replicated';
@@ -163,7 +164,11 @@ export class NodeHomes {
     const { alarms, dataDir } = this.#parts;
     this.#diskWork.run(work).then(
       () => alarms.set('folders', null),
-      error => alarms.set('folders', `cannot update ${dataDir}: ${error.message}`),
+      error =>
+        alarms.set(
+          'folders',
+          clusterProblem('folder-failed', { file: dataDir, error: error.message }),
+        ),
     );
   }
 

@@ -50,16 +50,16 @@ export class Resizer {
     while (!signal.aborted) {
       await this.#applyConfiguration().then(
         () => alarms.set('homes', null),
-        error => alarms.set('homes', `cannot apply cluster.homes: ${error.message}`),
+        error => alarms.setError('homes', error.message),
       );
       await this.#wishes
         .run(() => this.#followMachines())
         .then(
           () => alarms.set('machines', null),
-          error => alarms.set('machines', `cannot have a home for each machine: ${error.message}`),
+          error => alarms.setError('machines', error.message),
         );
       // The configuration may have been reloaded since the cluster grew.
-      alarms.set('routing', this.#layout.map.homes.length > 1 ? this.#routingFault : null);
+      alarms.setError('routing', this.#layout.map.homes.length > 1 ? this.#routingFault : null);
       const before = homes;
       homes = this.#layout.map.homes.join();
       if (homes !== before) sweepAtMs = clock.monotonicMs() + sweepDelayMs;

@@ -1,11 +1,12 @@
 /** The list of machines, as the node on one of them needs it. */
+
+import { type ClusterProblem, clusterProblem } from '@godwit/admin';
 import { spreadReplicas } from '@godwit/cluster-nats';
 import type { ClusterConfig } from '../../config/cluster-config.ts';
-import type { Problem } from '../membership/node-alarms.ts';
 import type { Machines } from '../membership/node-context.ts';
 import type { MemberList } from './member-list.ts';
 import { staying } from './members.ts';
-import { type ClosedPorts, closedPortsText } from './port-watch.ts';
+import { type ClosedPorts, closedPortsProblem } from './port-watch.ts';
 
 /** What this machine has noticed about the others. */
 interface Findings {
@@ -26,17 +27,11 @@ export class MachineView implements Machines {
     this.#findings = findings;
   }
 
-  get problems(): Problem[] {
+  get problems(): ClusterProblem[] {
     const { closed, strayVotes } = this.#findings();
     return [
-      ...closed.map(one => ({
-        message: closedPortsText(one),
-        nextStep: `open that in the firewall; if it is open, read the log of ${one.machine.name}`,
-      })),
-      ...strayVotes.map(server => ({
-        message: `the log server ${server} still has a vote, but belongs to no machine`,
-        nextStep: 'start or join machines until three members run; the vote is then removed',
-      })),
+      ...closed.map(closedPortsProblem),
+      ...strayVotes.map(server => clusterProblem('stray-vote', { server })),
     ];
   }
 

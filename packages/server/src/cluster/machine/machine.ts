@@ -20,7 +20,7 @@ import { memberCalls } from './member-calls.ts';
 import { MemberList } from './member-list.ts';
 import { callMember, type MemberPort, openMemberPort } from './member-port.ts';
 import { addressOf, layoutOf, type Member, type Members, ownMember, Port } from './members.ts';
-import { closedPortsText, PortWatch } from './port-watch.ts';
+import { closedPortsProblem, PortWatch } from './port-watch.ts';
 import { ReplicaBalancer } from './replica-balancer.ts';
 
 const stepMs = 500;
@@ -349,7 +349,7 @@ export class Machine {
   async #progress(): Promise<string | null> {
     const missing = spreadReplicas - this.#list.current.machines.length;
     if (missing > 0) return `waiting for ${missing} more machine${missing > 1 ? 's' : ''}`;
-    const [closed] = this.#ports.closed.map(closedPortsText);
+    const [closed] = this.#ports.closed.map(one => closedPortsProblem(one).message);
     if (this.#node !== null) {
       const progress = await this.#balancer.progress().catch(() => 'waiting for the log servers');
       return progress !== null && closed !== undefined ? `${progress}; ${closed}` : progress;

@@ -1,6 +1,6 @@
 import { deepEqual } from 'node:assert/strict';
 import { test } from 'node:test';
-import { closedPortsText, PortWatch } from './port-watch.ts';
+import { closedPortsProblem, PortWatch } from './port-watch.ts';
 
 const b = { name: 'b', link: '10.0.0.2:1884', server: 'b-1', state: 'member' } as const;
 const all = [1884, 1885, 1886, 1887];
@@ -17,7 +17,7 @@ test('a port that stays closed on a running machine is named, and a dead machine
     const watch = new PortWatch(async ({ port }) => !closed.includes(port));
     const round = async (): Promise<string> => {
       await watch.check([b], isFormed, () => isHeard);
-      return watch.closed.map(closedPortsText).join();
+      return watch.closed.map(one => closedPortsProblem(one).message).join();
     };
     const text =
       named && `cannot connect to ${named} of machine b at 10.0.0.2, although it is running`;

@@ -1,6 +1,7 @@
 /** Finds the ports of other machines that this machine cannot connect to, as behind a firewall. */
 import { once } from 'node:events';
 import { connect } from 'node:net';
+import { type ClusterProblem, clusterProblem } from '@godwit/admin';
 import type { Address } from '../../config/cluster-config.ts';
 import { addressOf, type Member, Port } from './members.ts';
 
@@ -56,10 +57,9 @@ export class PortWatch {
   }
 }
 
-export function closedPortsText({ machine, ports }: ClosedPorts): string {
+export function closedPortsProblem({ machine, ports }: ClosedPorts): ClusterProblem {
   const { host } = addressOf(machine.link, Port.link);
-  const which = `${ports.length === 1 ? 'port' : 'ports'} ${ports.join(', ')}`;
-  return `cannot connect to ${which} of machine ${machine.name} at ${host}, although it is running`;
+  return clusterProblem('peer-ports-closed', { peer: machine.name, address: host, ports });
 }
 
 async function canConnect(address: Address): Promise<boolean> {

@@ -12,7 +12,7 @@ const machineOf = (name: string, state: Member['state'] = 'member'): Member => {
 };
 
 /** Log servers with one log for each of three homes. A move ends when the test says so. */
-function site(names: string) {
+function site(names: string, wantedHomes = 3, alarms: readonly object[] = []) {
   const holders = spreadLogs({}, 3, [...names]);
   const machines = [...names].map(name => machineOf(name));
   const first = { format: 1, version: 1, cluster: 'test', isFormed: true, removed: [], tokens: [] };
@@ -41,14 +41,14 @@ function site(names: string) {
       nodes: Array.from(voters, name => ({ name, role: 'door' })),
       servers: list.current.machines.map(({ name }) => ({ name, state: states.get(name) ?? 'up' })),
       homes: logs.map(({ name }) => ({ name, state: 'serving', standbys: ['a'] })),
-      problems: [],
+      alarms,
     }) as unknown as ClusterStatus;
   const balancer = new ReplicaBalancer({
     list,
     care,
     status,
     log: { info() {} },
-    wantedHomes: () => 3,
+    wantedHomes: () => wantedHomes,
   });
   const endMoves = (): void => {
     for (const log of logs.filter(({ isChanging }) => isChanging)) {
@@ -138,5 +138,15 @@ test('the quorum is lowered only if all members are up and removed machines may 
     care.lowerQuorum = async count => void lowered.push(count);
     for (let step = 0; step < 6; step += 1) await rejects(balancer.tend(), /no leader/);
     deepEqual(lowered, expected);
+  }
+});
+
+test('a blocked resize is unfinished, and its obstacle is named if the problem has a code', async () => {
+  for (const [code, expected] of [
+    ['resize-blocked', 'any words'],
+    ['no-quorum', 'changing to 4 homes'],
+    [undefined, 'changing to 4 homes'],
+  ]) {
+    equal(await site('abc', 4, [{ code, message: 'any words' }]).balancer.progress(), expected);
   }
 });

@@ -23,7 +23,7 @@ export interface ReplicaBalancerParts {
   readonly list: Pick<MemberList, 'current' | 'change'>;
   readonly care: Pick<ServerCare, 'logs' | 'move' | 'voters' | 'removeVoter' | 'lowerQuorum'>;
   readonly log: Pick<Log, 'info'>;
-  status(): Pick<ClusterStatus, 'nodes' | 'servers' | 'homes' | 'sharesToMove' | 'problems'>;
+  status(): Pick<ClusterStatus, 'nodes' | 'servers' | 'homes' | 'sharesToMove' | 'alarms'>;
   /** The number of homes that the cluster should have; null: the number that it has. */
   wantedHomes(): number | null;
 }
@@ -46,7 +46,7 @@ export class ReplicaBalancer {
     if (joining !== undefined) return `waiting for ${joining.name} to start`;
     const [logs, voters] = await Promise.all([care.logs(), care.voters()]);
     const misplaced = logs.filter(log => log.isChanging || this.#isMisplaced(log)).length;
-    const { sharesToMove = 0, homes, problems } = this.#parts.status();
+    const { sharesToMove = 0, homes, alarms } = this.#parts.status();
     const leaving = machines.find(({ state }) => state === 'leaving');
     const gone = removed.find(one => voterOf(one, voters)) ?? leaving;
     const absent = homes?.find(({ state }) => state !== 'serving');
@@ -58,8 +58,9 @@ export class ReplicaBalancer {
     if (gone !== undefined) return `removing ${gone.name}`;
     if (absent !== undefined) return `waiting for home ${absent.name}`;
     if ((homes?.length ?? 1) !== this.#homes) {
-      const obstacle = problems.find(problem => problem.includes('a home for each machine'));
-      return obstacle ?? `changing to ${this.#homes} homes`;
+      // An older node's obstacle has no code. The change then counts as unfinished all the same.
+      const obstacle = alarms?.find(({ code }) => code === 'resize-blocked');
+      return obstacle?.message ?? `changing to ${this.#homes} homes`;
     }
     return isDeepStrictEqual(holders, this.#spread(list.current)) ? null : 'placing the logs';
   }

@@ -1,10 +1,11 @@
 /** What all parts of a cluster node share. */
 
+import type { ClusterProblem } from '@godwit/admin';
 import type { Clock } from '@godwit/runtime';
 import type { ClusterLogs, HomeLogs } from '@godwit/storage-local/replicated';
 import type { ClusterConfig } from '../../config/cluster-config.ts';
 import type { Log } from '../../log/log.ts';
-import type { NodeAlarms, Problem } from './node-alarms.ts';
+import type { NodeAlarms } from './node-alarms.ts';
 
 /** The node must not take part in the cluster until an operator has fixed the cause. */
 export class ClusterRefusal extends Error {
@@ -34,7 +35,7 @@ export interface Machines {
   /** The nodes that are leaving, and must not be counted on. */
   readonly leaving: readonly string[];
   /** The closed ports and the votes without a machine that this machine knows of. */
-  readonly problems: readonly Problem[];
+  readonly problems: readonly ClusterProblem[];
   /** The number of homes that the cluster should have; null: leave it as it is. */
   readonly wantedHomes: number | null;
   /** Stores that an operator has set the number of homes. */

@@ -1,6 +1,6 @@
 /** The reports that all nodes send each second, and what they say about the clocks. */
 import { randomUUID } from 'node:crypto';
-import type { Alarm } from '@godwit/admin';
+import type { Alarm, AlarmCode, ClusterProblem, ClusterProblemCode } from '@godwit/admin';
 import type { Clock } from '@godwit/runtime';
 import type { Memory, ReplicaHealth } from '@godwit/storage-local/replicated';
 import { z } from 'zod';
@@ -77,6 +77,8 @@ export interface NodeReport {
   readonly alarms: readonly string[];
   /** The next step for each of `alarms`. Older versions do not report them. */
   readonly nextSteps?: readonly string[] | undefined;
+  /** The code and facts of each of `alarms`. Older versions neither report nor read them. */
+  readonly alarmCodes?: readonly Pick<ClusterProblem, 'code' | 'facts'>[] | undefined;
   /** From the node of the first home: the alarms of all homes, without the cluster's problems. */
   readonly homeAlarms?: readonly Alarm[] | undefined;
   readonly failedHandshakes?: readonly FailedHandshake[] | undefined;
@@ -96,6 +98,10 @@ const logsSchema: z.ZodType<LogsReport> = z.object({
     )
     .nullable(),
 });
+
+// A newer node may report unknown codes and facts. Refusing its report would count it as down.
+const codeSchema = <Code>() => z.custom<Code>(code => typeof code === 'string').optional();
+const factsSchema = z.record(z.string(), z.unknown());
 
 const reportSchema: z.ZodType<NodeReport> = z.object({
   node: z.string(),
@@ -132,11 +138,16 @@ const reportSchema: z.ZodType<NodeReport> = z.object({
   behind: z.array(z.string()),
   alarms: z.array(z.string()),
   nextSteps: z.array(z.string()).optional(),
+  alarmCodes: z
+    .array(z.object({ code: codeSchema<ClusterProblemCode>(), facts: factsSchema }))
+    .optional(),
   homeAlarms: z
     .array(
       z.object({
         name: z.string(),
         severity: z.enum(['warning', 'critical']),
+        code: codeSchema<AlarmCode>(),
+        facts: factsSchema.optional(),
         message: z.string(),
         nextStep: z.string().optional(),
         since: z.string().optional(),

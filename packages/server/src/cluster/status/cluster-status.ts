@@ -1,13 +1,19 @@
 /** Turns the nodes' reports into the status of the cluster: roles, lag, problems and risks. */
-import type { Alarm, ClusterNodeStatus, ClusterStatus, LogServerStatus } from '@godwit/admin';
+import {
+  type Alarm,
+  type ClusterNodeStatus,
+  type ClusterProblem,
+  type ClusterStatus,
+  clusterProblem,
+  type LogServerStatus,
+  reportedProblem,
+} from '@godwit/admin';
 import type { HomeRecord, ServerState } from '@godwit/storage-local/replicated';
 import { type ClusterConfig, parseAddress } from '../../config/cluster-config.ts';
 import { isLoopback } from '../../loopback.ts';
-import type { Problem } from '../membership/node-alarms.ts';
 import { memoryLack } from '../membership/node-memory.ts';
 import type { NodeReport } from '../membership/peers.ts';
 import { type HomesFacts, homesStatus } from './homes-status.ts';
-import { problem } from './next-steps.ts';
 import { type HomeLogsFacts, type ReplicaStatus, replicaStatus } from './replica-status.ts';
 
 export interface StatusFacts extends HomesFacts {
@@ -46,18 +52,17 @@ export function clusterStatus(facts: StatusFacts): ClusterStatus {
   );
   const found = [
     ...(several?.problems ?? singleHomeProblems(reports, home, heirs, lackOf)),
-    ...replicas.problems.map(message => problem(message, 'replicas')),
+    ...replicas.problems,
     ...nodes.map(({ name, role }) => role === 'down' && nodeDown(name, facts)),
     ...reports.map(
       ({ node, isServing }) =>
-        home !== undefined && !isServing && problem(`node ${node} serves no clients`, 'node'),
+        home !== undefined && !isServing && clusterProblem('node-not-serving', { node }),
     ),
     ...servers.flatMap(server => serverProblems(server, cluster)),
-    ...reports.flatMap(({ node, alarms, nextSteps }) =>
-      alarms.map((alarm, at) => ({
-        ...problem(`node ${node}: ${alarm}`, 'node'),
-        ...(nextSteps && { nextStep: nextSteps[at] }),
-      })),
+    ...reports.flatMap(({ node, alarms, nextSteps, alarmCodes }) =>
+      alarms.map((message, at) =>
+        reportedProblem(node, { ...alarmCodes?.[at], message, nextStep: nextSteps?.[at] }),
+      ),
     ),
     ...reports.flatMap(report => differences(report, home ?? reports[0])),
     (record === undefined || record.phase === 'adopting') && copyTimes(reports),
@@ -85,30 +90,26 @@ export function clusterStatus(facts: StatusFacts): ClusterStatus {
 }
 
 /** A lost quorum causes most other problems, so it is listed first. */
-function isLostQuorum({ message }: Problem): boolean {
-  return message.includes('no quorum');
+function isLostQuorum({ code }: ClusterProblem): boolean {
+  return code === 'no-quorum';
 }
 
-function nodeDown(name: string, { leaving, hasQuorum }: StatusFacts): Problem {
-  const replace = `run "godwit cluster join TOKEN --replace ${name}" on a new machine, or "godwit cluster remove ${name}" if three others stay`;
-  const ofMachine = hasQuorum
-    ? `if it is lost, ${replace}`
-    : 'if most machines are lost for good, see "godwit cluster recover"';
-  const ifLost =
-    leaving === undefined
-      ? `if it is gone for good, run "godwit cluster forget ${name}"`
-      : ofMachine;
-  return { message: `node ${name} is down`, nextStep: `start it; ${ifLost}` };
+function nodeDown(name: string, { leaving, hasQuorum }: StatusFacts): ClusterProblem {
+  const ofMachine = hasQuorum ? 'replace' : 'recover';
+  return clusterProblem('node-down', {
+    node: name,
+    remedy: leaving === undefined ? 'forget' : ofMachine,
+  });
 }
 
 function serverProblems(
   { url, state, roomBytes }: LogServerStatus,
   { trustServers }: StatusFacts['cluster'],
-): (Problem | false)[] {
+): (ClusterProblem | false)[] {
   const isUnchecked = state !== 'down' && roomBytes === null && !trustServers;
   return [
-    state !== 'up' && state !== 'damaged' && problem(`the log server ${url} is ${state}`, state),
-    isUnchecked && problem(`no node checks the settings and the free space of ${url}`, 'unchecked'),
+    state !== 'up' && state !== 'damaged' && clusterProblem(`log-server-${state}`, { server: url }),
+    isUnchecked && clusterProblem('log-server-unchecked', { server: url }),
   ];
 }
 
@@ -117,23 +118,18 @@ function singleHomeProblems(
   home: NodeReport | undefined,
   heirs: readonly string[],
   lackOf: (report: NodeReport) => string | null,
-): (Problem | false)[] {
+): (ClusterProblem | false)[] {
   return [
-    home === undefined && problem('there is no home (active node), so no client is served', 'home'),
-    home !== undefined &&
-      heirs.length === 0 &&
-      problem(`no node could take over from ${home.node}`, 'standby'),
+    home === undefined && clusterProblem('no-home', {}),
+    home !== undefined && heirs.length === 0 && clusterProblem('no-standby', { node: home.node }),
     ...reports.map(
       ({ node, role, canTakeOver }) =>
-        role === 'door' &&
-        !canTakeOver &&
-        problem(`node ${node} has no up-to-date copy of the data yet`, 'copy'),
+        role === 'door' && !canTakeOver && clusterProblem('copy-incomplete', { node }),
     ),
     ...reports.map(report => {
       const lack = report.role === 'door' ? lackOf(report) : null;
       return (
-        lack !== null &&
-        problem(`node ${report.node} has too little memory to take over: ${lack}`, 'memory')
+        lack !== null && clusterProblem('too-little-memory', { node: report.node, error: lack })
       );
     }),
   ];
@@ -144,11 +140,11 @@ function runningLogs({ homes }: StatusFacts, reports: readonly NodeReport[]): Ho
   return homes.map(({ name, key, record }) => {
     const holder = reports.find(({ node }) => node === record?.node);
     const own = holder?.holdings?.homes.find(one => one.key === key && one.state === 'running');
-    const label = homes.length > 1 ? `home ${name}: ` : '';
+    const home = homes.length > 1 ? name : undefined;
     // A home of an older version reports nothing, and then only the servers' states count.
     if (holder !== undefined && own?.logs === undefined && holder.holdings?.room === undefined)
-      return { label, logs: [] };
-    return { label, logs: own?.logs ?? null };
+      return { home, logs: [] };
+    return { home, logs: own?.logs ?? null };
   });
 }
 
@@ -214,26 +210,23 @@ function serverStatuses(
   });
 }
 
-function differences(report: NodeReport, reference: NodeReport): Problem[] {
-  const where = `differs between nodes ${reference.node} and ${report.node}`;
+function differences(report: NodeReport, reference: NodeReport): ClusterProblem[] {
+  const nodes = { node: report.node, peer: reference.node };
   const settings = Object.keys({ ...reference.settings, ...report.settings }).flatMap(key => {
     const [digest, ...path] = (report.settings[key] ?? '').split(' ');
     if (digest === reference.settings[key]?.split(' ')[0]) return [];
-    const what = path.length === 0 ? key : `the file ${path.join(' ')} (${key})`;
-    return problem(`${what} ${where}`, 'settings');
+    const file = path.length > 0 && { file: path.join(' ') };
+    return clusterProblem('setting-differs', { ...nodes, key, ...file });
   });
   return report.version === reference.version
     ? settings
-    : [problem(`the version ${where}`, 'version'), ...settings];
+    : [clusterProblem('version-differs', nodes), ...settings];
 }
 
 /** A standby writes after the home, so the latest time does not show the most complete copy. */
-function copyTimes(reports: readonly NodeReport[]): Problem | false {
+function copyTimes(reports: readonly NodeReport[]): ClusterProblem | false {
   const times = reports.flatMap(({ node, copyUpdatedAtMs: ms }) =>
-    ms === null ? [] : `${node} at ${new Date(ms).toISOString()}`,
+    ms === null ? [] : [[node, new Date(ms).toISOString()]],
   );
-  return (
-    times.length > 0 &&
-    problem(`the copies of the data were last written on ${times.join(', on ')}`, 'data')
-  );
+  return times.length > 0 && clusterProblem('copies-found', { times: Object.fromEntries(times) });
 }

@@ -1,11 +1,14 @@
 /** The part of a cluster's status that exists only with several homes. */
-import type { ClusterHomeStatus, ClusterNodeStatus } from '@godwit/admin';
+import {
+  type ClusterHomeStatus,
+  type ClusterNodeStatus,
+  type ClusterProblem,
+  clusterProblem,
+} from '@godwit/admin';
 import { plannedMoves, type ShareMap, sharesOf } from '@godwit/broker';
 import type { HomeRecord, Memory } from '@godwit/storage-local/replicated';
-import type { Problem } from '../membership/node-alarms.ts';
 import { memoryLack } from '../membership/node-memory.ts';
 import type { HomeReport, NodeReport } from '../membership/peers.ts';
-import { problem } from './next-steps.ts';
 
 export interface HomesFacts {
   readonly map: ShareMap;
@@ -20,7 +23,7 @@ interface HomesStatus {
   readonly sharesToMove: number;
   /** For each node that is up, by name. */
   readonly nodes: ReadonlyMap<string, Pick<ClusterNodeStatus, 'lagRecords' | 'ifItDies'>>;
-  readonly problems: readonly Problem[];
+  readonly problems: readonly ClusterProblem[];
 }
 
 /** Returns null for a cluster with one home. */
@@ -30,7 +33,7 @@ export function homesStatus(facts: HomesFacts, reports: readonly NodeReport[]): 
   const byKey = Map.groupBy(reports.flatMap(homesOf), ({ key }) => key);
   const records = facts.homes.map(({ record }) => record);
   const lags = new Map<string, number>();
-  const problems: Problem[] = [];
+  const problems: ClusterProblem[] = [];
   const homes = facts.homes.map(({ name, key, record }): ClusterHomeStatus => {
     const all = byKey.get(key) ?? [];
     const holder = all.find(({ node, state }) => state === 'running' && node === record?.node);
@@ -41,19 +44,17 @@ export function homesStatus(facts: HomesFacts, reports: readonly NodeReport[]): 
     const isServing = record?.phase === 'serving';
     const state = holder === undefined ? 'down' : isServing ? 'serving' : 'recovering';
     if (state !== 'serving')
-      problems.push(problem(`home ${name} is ${state}, so its clients wait`, 'home'));
+      problems.push(clusterProblem('home-not-serving', { home: name, state }));
     else if (standbys.length === 0)
-      problems.push(problem(`no node could take over home ${name}`, 'standby'));
+      problems.push(clusterProblem('no-standby', { node: holder!.node, home: name }));
     for (const copy of all.filter(one => one !== holder)) {
       const { node, position } = copy;
       lags.set(node, (lags.get(node) ?? 0) + Math.max(0, (holder?.position ?? 0) - position));
       const lack = lackOf(copy);
       if (lack !== null)
-        problems.push(
-          problem(`node ${node} has too little memory for home ${name}: ${lack}`, 'memory'),
-        );
+        problems.push(clusterProblem('too-little-memory', { node, home: name, error: lack }));
       if (copy.state === 'ready') continue;
-      problems.push(problem(`node ${node} has no up-to-date copy of home ${name} yet`, 'copy'));
+      problems.push(clusterProblem('copy-incomplete', { node, home: name }));
     }
     const isLeaving = map.leaving.includes(name);
     const shares = sharesOf(map, name).length;

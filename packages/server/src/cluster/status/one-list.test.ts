@@ -22,6 +22,8 @@ test('every node lists the problems of the cluster and the alarms of its homes, 
   await cluster.kill(dead);
   await cluster.until(() => find(door, isDown) && find(cluster.home, isDown));
   const [down, full] = [find(door, isDown)!, find(door, isFull)!];
+  deepEqual([down.code, down.facts], ['node-down', { node: dead, remedy: 'forget' }]);
+  deepEqual([full.code, full.facts?.counter], ['limit-hit', full.name]);
   match(down.nextStep!, new RegExp(`godwit cluster forget ${dead}`));
   ok(full.nextStep && full.since! < down.since!);
   await cluster.pass(3_000);

@@ -1,4 +1,4 @@
-import { deepEqual, match } from 'node:assert/strict';
+import { deepEqual } from 'node:assert/strict';
 import { test } from 'node:test';
 import type { ServerState } from '@godwit/storage-local/replicated';
 import { replicaStatus } from './replica-status.ts';
@@ -10,10 +10,16 @@ test('the former name of a renamed log server does not count, even while NATS ca
     id: server === 'c' ? '' : server,
     state: 'current' as const,
   }));
-  const { needed, problems } = replicaStatus(
-    [{ label: '', logs: [{ logs: ['accept'], replicas }] }],
-    servers,
-  );
+  const { needed, problems } = replicaStatus([{ logs: [{ logs: ['accept'], replicas }] }], servers);
   deepEqual([...needed], ['a', 'b']);
-  match(problems.join(), /too few replicas of the log accept/);
+  deepEqual(
+    problems.map(({ code, facts, message }) => [code, facts, message]),
+    [
+      [
+        'too-few-replicas',
+        { logs: ['accept'], servers: ['a', 'b'] },
+        'too few replicas of the log accept are up to date to survive a death: a and b',
+      ],
+    ],
+  );
 });

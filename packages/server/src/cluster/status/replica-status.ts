@@ -1,16 +1,19 @@
 /** What the real replicas of all logs say about the log servers: damage, gaps, and each death. */
+
+import { type ClusterProblem, clusterProblem } from '@godwit/admin';
 import type { ReplicaHealth, ServerState } from '@godwit/storage-local/replicated';
 import type { LogsReport } from '../membership/peers.ts';
 
-/** The logs of one home. `label` begins its problems. */
+/** The logs of one home. */
 export interface HomeLogsFacts {
-  readonly label: string;
+  /** Absent while the cluster has one home. */
+  readonly home?: string | undefined;
   /** Null if no node runs the home. */
   readonly logs: readonly LogsReport[] | null;
 }
 
 export interface ReplicaStatus {
-  readonly problems: readonly string[];
+  readonly problems: readonly ClusterProblem[];
   /** The names of the servers that have a damaged replica. */
   readonly damaged: ReadonlySet<string>;
   /** The names of the servers without which some log would stop, or lose records. */
@@ -23,16 +26,16 @@ export function replicaStatus(
   homes: readonly HomeLogsFacts[],
   servers: readonly ServerState[],
 ): ReplicaStatus {
-  const problems: string[] = [];
+  const problems: ClusterProblem[] = [];
   const damaged = new Set<string>();
   const needed = new Set<string>();
   let isComplete = homes.every(({ logs }) => logs !== null);
-  for (const { label, logs, replicas } of homes.flatMap(home =>
-    (home.logs ?? []).map(one => ({ ...home, ...one })),
+  for (const { home, logs, replicas } of homes.flatMap(each =>
+    (each.logs ?? []).map(one => ({ ...each, ...one })),
   )) {
-    const names = `the ${logs.length === 1 ? 'log' : 'logs'} ${logs.join(', ')}`;
+    const facts = { logs, ...(home !== undefined && { home }) };
     if (replicas === null) {
-      problems.push(`${label}the replicas of ${names} are not known`);
+      problems.push(clusterProblem('replicas-unknown', facts));
       isComplete = false;
       continue;
     }
@@ -50,21 +53,13 @@ export function replicaStatus(
     for (const { server } of vital) needed.add(server);
     for (const server of bad) damaged.add(server);
     if (bad.length > 0) {
-      const remedy = whole.length > 0 ? 'it is being rebuilt' : 'no running server has all records';
-      problems.push(
-        `${label}the log server ${bad.join(' and ')} has lost records of ${names}; ${remedy}`,
-      );
+      const code = whole.length > 0 ? 'replicas-rebuilding' : 'replicas-lost';
+      problems.push(clusterProblem(code, { ...facts, servers: bad }));
     }
     // A server that is down is a problem already.
     if (vital.length > 0 && servers.every(({ error }) => error === null)) {
-      const where =
-        whole
-          .map(({ server }) => server)
-          .sort()
-          .join(' and ') || 'no server';
-      problems.push(
-        `${label}too few replicas of ${names} are up to date to survive a death: ${where}`,
-      );
+      const current = whole.map(({ server }) => server).sort();
+      problems.push(clusterProblem('too-few-replicas', { ...facts, servers: current }));
     }
   }
   return { problems, damaged, needed, isComplete };

@@ -1,6 +1,12 @@
 /** Checks this node and its log servers, tells the other nodes, and knows the cluster's status. */
 
-import { type Alarm, AlarmTimes, type ClusterStatus } from '@godwit/admin';
+import {
+  type Alarm,
+  type AlarmFacts,
+  AlarmTimes,
+  type ClusterStatus,
+  clusterProblem,
+} from '@godwit/admin';
 import { sleep } from '@godwit/runtime';
 import { NEWEST_FORMAT } from '@godwit/storage-local';
 import { isLoopback } from '../../loopback.ts';
@@ -98,26 +104,22 @@ export class Reporter {
   }
 
   #announce(): void {
-    const { logs, peers, alarms, linkPort, cluster } = this.#parts;
+    const { logs, peers, alarms, linkPort } = this.#parts;
     this.#parts.memory.measure();
     peers.compareClocks();
-    alarms.set('clock', clockFault(peers.clockLeads()));
+    alarms.setError('clock', clockFault(peers.clockLeads()));
     const { certificates } = linkPort;
-    this.#warnOfExpiry(
-      'certificateExpiry',
-      `the certificate ${cluster.cert}`,
-      certificates?.expiresAtMs,
-    );
-    this.#warnOfExpiry(
-      'authorityExpiry',
-      `the authority of ${cluster.cert}`,
-      certificates?.authorityExpiresAtMs,
-    );
+    this.#warnOfExpiry('certificateExpiry', 'node-certificate-expiring', certificates?.expiresAtMs);
+    this.#warnOfExpiry('authorityExpiry', 'authority-expiring', certificates?.authorityExpiresAtMs);
     this.#homeAlarms = (this.#homes.first.failover.term?.alarms ?? [])
       .filter(({ name }) => name !== 'cluster')
       .sort((a, b) => a.severity.localeCompare(b.severity))
       .slice(0, homeAlarmsMax)
-      .map(alarm => ({ ...alarm, message: alarm.message.slice(0, messageLengthMax) }));
+      .map(alarm => ({
+        ...alarm,
+        message: alarm.message.slice(0, messageLengthMax),
+        ...(alarm.facts && { facts: shortened(alarm.facts) }),
+      }));
     // Looking at the problems each second gives them their times, also while nobody asks.
     this.status();
     const report = this.#report();
@@ -126,10 +128,15 @@ export class Reporter {
     this.#parts.door.failedHandshakes.collect([...peers.reports, report], refusals);
   }
 
-  #warnOfExpiry(source: AlarmSource, subject: string, atMs: number | undefined): void {
-    const { alarms, peers } = this.#parts;
+  #warnOfExpiry(
+    source: AlarmSource,
+    code: 'node-certificate-expiring' | 'authority-expiring',
+    atMs: number | undefined,
+  ): void {
+    const { alarms, peers, cluster } = this.#parts;
     const isNear = atMs !== undefined && atMs - peers.wallMs() < expiryAlarmMs;
-    alarms.set(source, isNear ? `${subject} expires at ${new Date(atMs).toISOString()}` : null);
+    const facts = isNear && { file: cluster.cert!, time: new Date(atMs).toISOString() };
+    alarms.set(source, facts ? clusterProblem(code, facts) : null);
   }
 
   async #checkServers(): Promise<void> {
@@ -137,9 +144,9 @@ export class Reporter {
     const { faults, goneMembers, rooms } = await checkServers(cluster, logs);
     this.#rooms = rooms;
     // A cluster that runs its own log servers removes the ones that are gone.
-    if (this.#parts.machines === undefined) alarms.set('members', goneMembers);
+    if (this.#parts.machines === undefined) alarms.setError('members', goneMembers);
     // A starting node refuses instead.
-    if (this.#homes.role !== 'starting') alarms.set('servers', faults.join('; ') || null);
+    if (this.#homes.role !== 'starting') alarms.setError('servers', faults.join('; ') || null);
   }
 
   #report(): NodeReport {
@@ -151,9 +158,7 @@ export class Reporter {
       ...alarms.all,
       ...all.flatMap(({ parts }) => parts.alarms.all),
       ...(this.#parts.machines?.problems ?? []),
-      ...door.front.faults
-        .values()
-        .map(message => ({ message, nextStep: 'correct the file, and reload' })),
+      ...door.front.faults.values().map(error => clusterProblem('node-file-unusable', { error })),
     ];
     return {
       node: cluster.node,
@@ -177,9 +182,17 @@ export class Reporter {
       behind: [...new Set(terms.flatMap(term => term.replicas.behind))],
       alarms: problems.map(({ message }) => message),
       nextSteps: problems.map(({ nextStep }) => nextStep),
+      alarmCodes: problems.map(({ code, facts }) => ({ code, facts: shortened(facts) })),
       homeAlarms: this.#homeAlarms,
       failedHandshakes: door.failedHandshakes.latest,
       settings: this.#settings,
     };
   }
+}
+
+/** Cuts the error, which is the only fact that can be long. */
+function shortened(facts: AlarmFacts): AlarmFacts {
+  return facts.error === undefined
+    ? facts
+    : { ...facts, error: facts.error.slice(0, messageLengthMax) };
 }

@@ -1,10 +1,28 @@
 /** One entry in the list of problems that the API, the commands and the metrics show. */
+import type { AlarmCode } from './alarm-codes.ts';
+import type { AlarmFacts } from './alarm-facts.ts';
+
+/** The names of alarms, apart from the counters of limits. */
+export type AlarmName =
+  | 'certificate'
+  | 'cluster'
+  | 'drain'
+  | 'file'
+  | 'flow'
+  | 'home'
+  | 'load'
+  | 'queue'
+  | 'storage';
 
 export interface Alarm {
-  /** `cluster`, `storage`, `load`, `file`, `flow`, `queue`, `certificate`, `drain`, `home`, or a limit's counter. */
+  /** An {@link AlarmName}, or a limit's counter. */
   readonly name: string;
   /** `critical`: clients are not served as they should be. */
   readonly severity: 'warning' | 'critical';
+  /** The exact problem. An older version sends none, and a newer one may send an unknown code. */
+  readonly code?: AlarmCode | undefined;
+  /** What the alarm concerns. The fields depend on the code. */
+  readonly facts?: AlarmFacts | undefined;
   /** What is wrong. */
   readonly message: string;
   /** What to do about it. A home of an older version does not say. */

@@ -1,0 +1,32 @@
+/** Tells whether two alarms are about the same problem. */
+import type { Alarm } from './alarm.ts';
+import type { AlarmField } from './alarm-facts.ts';
+
+/** The fields that may change while a problem lasts. */
+const changing: readonly string[] = [
+  'count',
+  'percent',
+  'error',
+  'reasons',
+  'remedy',
+  'times',
+] satisfies AlarmField[];
+
+/** A key that stays the same while the alarm's problem lasts. */
+export function alarmSubject({ name, code, facts = {}, message }: Alarm): string {
+  // An older version or an embedding program gives only a sentence, whose numbers may change.
+  if (code === undefined)
+    return `${name} ${message}`.replace(/(?<=[ (])\d[\d,.]*(?=[ %)]|$)/g, '#');
+  const lasting = Object.entries(facts).filter(
+    ([field, value]) => value !== undefined && !changing.includes(field),
+  );
+  return JSON.stringify([code, lasting.sort(([a], [b]) => a.localeCompare(b))]);
+}
+
+/** Whether two homes report one problem. Only the sentences can tell if a home sends no codes. */
+export function isSameAlarm(a: Alarm, b: Alarm): boolean {
+  if (a.code === undefined || b.code === undefined) return a.message === b.message;
+  return (
+    a.code === b.code && a.facts?.error === b.facts?.error && alarmSubject(a) === alarmSubject(b)
+  );
+}

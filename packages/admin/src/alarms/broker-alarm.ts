@@ -1,0 +1,161 @@
+/** Makes the sentence and the next step of each alarm of a broker from its code and facts. */
+import type { Alarm, AlarmName } from './alarm.ts';
+import type { BrokerAlarmCode, brokerAlarmFields } from './alarm-codes.ts';
+import { type FactsWith, type Wording, worded } from './alarm-facts.ts';
+
+type FieldOf<Code extends BrokerAlarmCode> = (typeof brokerAlarmFields)[Code][number];
+
+interface AlarmKind<Code extends BrokerAlarmCode> extends Wording<FieldOf<Code>> {
+  /** Null: the alarm is named after its counter. */
+  readonly name: AlarmName | null;
+  readonly severity: Alarm['severity'];
+}
+
+/** The next step by an alarm's name. */
+const nextSteps: Readonly<Record<Exclude<AlarmName, 'queue'>, string>> = {
+  certificate:
+    'replace the file, which is then reloaded; "godwit ctl certificates" has the details',
+  cluster: 'run "godwit cluster status"',
+  drain: 'run "godwit ctl undrain" when the maintenance is over',
+  file: 'correct the cause, and run "godwit ctl reload"',
+  flow: 'do what the message says, or look at the flow with "godwit ctl flows"',
+  home: 'read the log of that home; in a cluster, run "godwit cluster status"',
+  load: 'find the busiest clients with "godwit ctl traffic", and limit them or add capacity',
+  storage: 'check the disk and its free space, and read the log',
+};
+const stepAtLimit =
+  'see who is affected with "godwit ctl refused", and compare "godwit ctl limits"';
+
+const kinds: { readonly [Code in BrokerAlarmCode]: AlarmKind<Code> } = {
+  'certificate-expiring': {
+    name: 'certificate',
+    severity: 'warning',
+    message: ({ file, time }) => `the certificate ${file} expires on ${day(time)}; renew it`,
+    nextStep: nextSteps.certificate,
+  },
+  'certificate-expired': {
+    name: 'certificate',
+    severity: 'critical',
+    message: ({ file, time }) => `the certificate ${file} expired on ${day(time)}; renew it`,
+    nextStep: nextSteps.certificate,
+  },
+  'certificate-not-yet-valid': {
+    name: 'certificate',
+    severity: 'critical',
+    message: ({ file, time }) =>
+      `the certificate ${file} is not valid before ${day(time)}; check the clock`,
+    nextStep: nextSteps.certificate,
+  },
+  'drain-active': {
+    name: 'drain',
+    severity: 'warning',
+    message: 'a drain keeps new clients out; "godwit ctl undrain" ends it',
+    nextStep: nextSteps.drain,
+  },
+  'file-unusable': {
+    name: 'file',
+    severity: 'warning',
+    message: ({ error }) => error,
+    nextStep: nextSteps.file,
+  },
+  'home-silent': {
+    name: 'home',
+    severity: 'critical',
+    message: ({ home }) => `home ${home} does not answer; lists and totals are incomplete`,
+    nextStep: nextSteps.home,
+  },
+  'home-out-of-date': {
+    name: 'home',
+    severity: 'warning',
+    message: ({ error }) => `bans, users, rules or limits may be out of date: ${error}`,
+    nextStep: nextSteps.home,
+  },
+  'limit-hit': {
+    name: null,
+    severity: 'warning',
+    message: ({ description, count }) => `${description} ${count} in the last minute.`,
+    nextStep: stepAtLimit,
+  },
+  'load-high': {
+    name: 'load',
+    severity: 'critical',
+    message: ({ state, reasons }) => `the broker is ${state}: ${reasons.join(', ')}`,
+    nextStep: nextSteps.load,
+  },
+  'queue-blocked': {
+    name: 'queue',
+    severity: 'warning',
+    message: ({ queue }) => `the queue ${queue} stands still until its oldest job is finished`,
+    nextStep: ({ queue }) =>
+      `check that a worker may receive that job, or delete it; see "godwit ctl jobs ${queue}"`,
+  },
+  'queue-failing': {
+    name: 'queue',
+    severity: 'warning',
+    message: ({ queue }) => `most recent jobs of the queue ${queue} have failed`,
+    nextStep: ({ queue }) =>
+      `remove the cause that "godwit ctl jobs ${queue}" shows; the jobs then go on by themselves`,
+  },
+  'queue-no-worker': {
+    name: 'queue',
+    severity: 'warning',
+    message: ({ queue }) => `the queue ${queue} has waiting jobs and no worker`,
+    nextStep: 'start a worker, or see with "godwit ctl refused" why the workers are turned away',
+  },
+  'queue-qos0-worker': {
+    name: 'queue',
+    severity: 'warning',
+    message: ({ queue }) =>
+      `a worker takes jobs of the queue ${queue} with QoS 0, which deletes them unconfirmed`,
+    nextStep: 'let the worker use QoS 1, and set qos0Workers = "refuse"',
+  },
+  'queue-almost-full': {
+    name: 'queue',
+    severity: 'warning',
+    message: ({ queue, percent }) => `the queue ${queue} is ${percent}% full`,
+    nextStep: 'start more workers, or raise its bytesMax',
+  },
+  'queue-dead-letters': {
+    name: 'queue',
+    severity: 'warning',
+    message: ({ queue, count }) =>
+      `the queue ${queue} has ${count} dead ${count === 1 ? 'letter' : 'letters'}`,
+    nextStep: retryJobs,
+  },
+  'queue-dead-letters-lost': {
+    name: 'queue',
+    severity: 'warning',
+    message: ({ queue, count }) =>
+      `the queue ${queue} has deleted its oldest ${count} dead letters to make room`,
+    nextStep: retryJobs,
+  },
+  'storage-not-ready': {
+    name: 'storage',
+    severity: 'critical',
+    message: ({ state }) => `the storage is ${state}`,
+    nextStep: nextSteps.storage,
+  },
+};
+
+export function brokerAlarm<Code extends BrokerAlarmCode>(
+  code: Code,
+  facts: FactsWith<FieldOf<Code>>,
+): Alarm {
+  const kind: AlarmKind<Code> = kinds[code];
+  const name = kind.name ?? facts.counter!;
+  return { name, severity: kind.severity, ...worded<FieldOf<Code>>(kind, facts), code, facts };
+}
+
+/** Adds the general next step to an alarm that has none, such as one from an older version. */
+export function withNextStep(alarm: Alarm): Alarm {
+  const byName: Readonly<Record<string, string>> = nextSteps;
+  return { ...alarm, nextStep: alarm.nextStep ?? byName[alarm.name] ?? stepAtLimit };
+}
+
+function day(time: string): string {
+  return time.slice(0, 10);
+}
+
+function retryJobs({ queue }: FactsWith<'queue'>): string {
+  return `remove the cause that "godwit ctl dead --queue ${queue}" shows, and run "godwit ctl retry --queue ${queue}"`;
+}

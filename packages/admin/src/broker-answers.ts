@@ -1,0 +1,109 @@
+/** The API's answers about the server, its clients, users and retained messages. */
+import type {
+  ClientLimitRule,
+  RefusalEntry,
+  RetainedInfo,
+  RetainedLevel,
+  SessionInfo,
+} from '@godwit/broker';
+import type { UserInfo } from './admin-system.ts';
+import type { CertificateInfo, certificateStates } from './certificates.ts';
+import type { ConfigValue } from './configuration.ts';
+import type { MissingRight } from './explanation.ts';
+import type { Scope } from './http/scope.ts';
+import type { LimitUse } from './stats/limit-uses.ts';
+import type { Sample } from './stats/sampler.ts';
+
+interface OfHome {
+  /** Absent unless there are several homes. */
+  readonly home?: number;
+}
+
+export interface StatusAnswer {
+  readonly version: string;
+  readonly phase: 'starting' | 'running' | 'closing';
+  readonly storage: 'ready' | 'full' | 'stalled' | 'failed' | null;
+  readonly uptimeSeconds: number;
+  readonly listeners: readonly string[];
+  readonly nativeTcp: boolean;
+  readonly hasUsers: boolean;
+  /** The number of homes, if there are several. */
+  readonly homes?: number;
+}
+
+/** The caller of the API. */
+export interface MeAnswer {
+  readonly name: string;
+  readonly scopes: readonly Scope[];
+  /** Null if there is no expiry. */
+  readonly expiresAt: string | null;
+  readonly clientIdPrefix: string;
+  /** A proxy has signed the user in, so only the proxy can sign them out. */
+  readonly isProxied?: boolean | undefined;
+}
+
+/** A home that is not up has only `home` and `isUp`. */
+export interface HomeAnswer {
+  readonly home: number;
+  readonly isUp: boolean;
+  readonly node: string | null;
+  readonly shares: number;
+  readonly sample: Sample;
+  /** Messages that other homes have not confirmed yet. */
+  readonly peerBacklog: number;
+}
+
+export interface CertificateAnswer extends CertificateInfo, OfHome {
+  readonly state: (typeof certificateStates)[number];
+}
+
+export interface LimitAnswer extends ConfigValue, LimitUse {
+  /** False if the value is 0 and means unlimited. */
+  readonly isBound: boolean;
+}
+
+export interface ClientLimitAnswer extends ClientLimitRule {
+  /** Whether the limits survive a reload and a restart. */
+  readonly stored?: boolean;
+}
+
+export interface SessionAnswer extends SessionInfo, OfHome {}
+
+/** A client's refusals for one cause. */
+export interface RefusedAnswer extends Readonly<RefusalEntry>, OfHome {
+  /** The rights that the client lacks now; absent if the refusal is not about rights. */
+  readonly missing?: readonly MissingRight[] | undefined;
+}
+
+export interface RetainedSummary extends Omit<RetainedInfo, 'payload'> {
+  readonly payloadBytes: number;
+}
+
+export interface RetainedPreview extends RetainedSummary {
+  /** The beginning of the payload. */
+  readonly previewBase64: string;
+}
+
+/** A child level in the topic tree. */
+export interface TopicLevel extends Omit<RetainedLevel, 'message'> {
+  /** The retained message of this exact topic. */
+  readonly message: RetainedPreview | null;
+  /** The message further down, if there is exactly one. */
+  readonly only?: RetainedPreview | null;
+}
+
+/** A stored user, or one from a password file. */
+export interface UserAnswer extends UserInfo {
+  readonly rules?: readonly Readonly<Record<string, unknown>>[];
+  readonly attributes?: Readonly<Record<string, string>>;
+  /** The only client identifier that the user may use. */
+  readonly clientId?: string;
+  readonly disabled?: boolean;
+  /** Present in a list that was asked for it. */
+  readonly access?: {
+    readonly isBanned: boolean;
+    readonly isRestricted: boolean;
+    readonly actions: readonly string[];
+    readonly topics: Readonly<Record<string, readonly string[]>>;
+  };
+}
