@@ -17,7 +17,7 @@ import type {
   Member,
   Page,
   QueuedMessage,
-  Refusal,
+  RefusedAnswer,
   RetainedPreview,
   RetainedSummary,
   Sample,
@@ -166,6 +166,6 @@ export const api = {
   unban: ({ kind, value }: Ban) => request<void>('DELETE', '/bans', { query: { kind, value } }),
 
   refused: (query: Query, signal?: AbortSignal) =>
-    request<Page<Refusal>>('GET', '/refused', { query: { ...query, missing: true }, signal }),
+    request<Page<RefusedAnswer>>('GET', '/refused', { query: { ...query, missing: true }, signal }),
   explain: (question: object) => request<Explanation>('POST', '/explain', { body: question }),
 };

@@ -1,22 +1,15 @@
 /** Sends a request to the HTTP API and handles its errors. */
+
+import type { FieldIssue } from '@godwit/admin';
 import { type Query, queryText } from '../format/query.ts';
 import { sentence } from '../format/units.ts';
-
-/** A fault in one field of a request's body. */
-export interface Issue {
-  /** The path in the body, as `rules.0.topics`; empty for the whole body. */
-  readonly field: string;
-  readonly message: string;
-  /** The position of the fault in the field's text. */
-  readonly offset?: number;
-}
 
 /** The API refused the request or was unreachable (status 0). */
 export class ApiError extends Error {
   readonly status: number;
-  readonly issues: readonly Issue[];
+  readonly issues: readonly FieldIssue[];
 
-  constructor(status: number, message: string, issues: readonly Issue[] = []) {
+  constructor(status: number, message: string, issues: readonly FieldIssue[] = []) {
     super(message);
     this.name = 'ApiError';
     this.status = status;

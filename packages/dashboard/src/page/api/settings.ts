@@ -2,6 +2,7 @@
 import type {
   SettingDocument as Document,
   RuleImpact as Impact,
+  ChangeAnswer as Outcome,
   RuleSetSummary,
   SettingStore,
   StoredAnswer as Stored,
@@ -11,7 +12,7 @@ import type { Page } from './answers.ts';
 import { pathSegment } from './api.ts';
 import { ApiError, request } from './request.ts';
 
-export type { Document, Impact, RuleSetSummary, Stored };
+export type { Document, Impact, Outcome, RuleSetSummary, Stored };
 
 export type SettingKind = 'rule-sets' | 'flows' | 'streams' | 'queues' | 'schemas';
 
@@ -19,12 +20,6 @@ export type SettingKind = 'rule-sets' | 'flows' | 'streams' | 'queues' | 'schema
 export type RulesApplyTo = SettingStore['rulesApplyTo'];
 
 export type AffectedClient = Impact['clients'][number];
-
-export interface Outcome {
-  /** Present after a dry run of a rule set. */
-  readonly impact?: Impact;
-  readonly missingHomes?: readonly number[];
-}
 
 /** Names a setting in the version that the user edits. */
 export interface Version {

@@ -1,17 +1,31 @@
 import { deepEqual } from 'node:assert/strict';
 import { test } from 'node:test';
-import { alarmFixes } from './alarm-fix.ts';
+import type { AlarmCode } from '@godwit/admin';
+import { alarmFixes, showsNextStep } from './alarm-fix.ts';
 import { queryText } from './query.ts';
 
 test('an alarm leads to the flow or queue that it names, or to the page of its kind', () => {
-  for (const [name, message, ...expected] of [
-    ['flow', 'flow lake has 2 dead letters', '/flow?name=lake'],
-    ['flow', 'all flows are paused: the data is a copy', '/flows'],
-    ['queue', 'most recent jobs of the queue paint have failed', '/queue?name=paint'],
-    ['file', 'the flow lake is stored, but not in force', '/configuration'],
-    ['sessionsRefused', '3 in the last minute.', '/refused', '/limits'],
-  ]) {
-    const links = alarmFixes({ name, message }).map(one => one.path + queryText(one.query ?? {}));
+  for (const [name, facts, ...expected] of [
+    ['flow', { flow: 'lake' }, '/flow?name=lake'],
+    ['flow', {}, '/flows'],
+    ['queue', { queue: 'paint' }, '/queue?name=paint'],
+    ['queue', undefined, '/queues'],
+    ['file', { flow: 'lake' }, '/configuration'],
+    ['sessionsRefused', { count: 3 }, '/refused', '/limits'],
+  ] as const) {
+    const links = alarmFixes({ name, facts }).map(one => one.path + queryText(one.query ?? {}));
     deepEqual(links, expected);
+  }
+});
+
+test('an alarm shows its next step unless a page is known to replace that step', () => {
+  for (const [code, expected] of [
+    ['queue-dead-letters', false],
+    ['queue-almost-full', true],
+    ['node-draining', true],
+    ['of-a-later-version', true],
+    [undefined, true],
+  ]) {
+    deepEqual(showsNextStep({ code: code as AlarmCode }), expected, `${code}`);
   }
 });

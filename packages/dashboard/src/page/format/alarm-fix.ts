@@ -1,5 +1,5 @@
 /** Finds the page on which an alarm is fixed. */
-import type { Alarm } from '@godwit/admin';
+import type { Alarm, AlarmCode, AlarmName, ClusterProblemCode } from '@godwit/admin';
 import type { Query } from './query.ts';
 
 /** A link to the page on which a problem is fixed. */
@@ -7,6 +7,8 @@ export interface Fix {
   readonly label: string;
   readonly path: string;
   readonly query?: Query;
+  /** Only those who may change users get the link. */
+  readonly addsUser?: boolean;
 }
 
 const cluster = { label: 'Open the cluster', path: '/cluster' };
@@ -15,7 +17,9 @@ const slow = { label: 'Find the slow clients', path: '/slow' };
 const busy = { label: 'Find the busiest clients', path: '/traffic' };
 const configuration = { label: 'Check and reload the configuration', path: '/configuration' };
 
-const byName: Readonly<Record<string, readonly Fix[]>> = {
+const byName: Readonly<Record<AlarmName | (string & {}), readonly Fix[]>> = {
+  // The alarm has a button that ends the drain.
+  drain: [],
   certificate: [configuration],
   file: [configuration],
   cluster: [cluster],
@@ -30,9 +34,42 @@ const byName: Readonly<Record<string, readonly Fix[]>> = {
   messagesDroppedSlowClient: [slow, limits],
 };
 
-export function alarmFixes({ name, message }: Pick<Alarm, 'name' | 'message'>): readonly Fix[] {
-  const pattern = { flow: /^flow (\S+) /, queue: /\bthe queue (\S+) / }[name];
-  const subject = pattern?.exec(message)?.[1];
+/** Whether the alarm's link or button does what its next step sends to the terminal for. */
+const replacesStep: Readonly<Record<Exclude<AlarmCode, ClusterProblemCode>, boolean>> = {
+  'certificate-expiring': false,
+  'certificate-expired': false,
+  'certificate-not-yet-valid': false,
+  'drain-active': true,
+  'file-unusable': true,
+  'home-silent': false,
+  'home-out-of-date': false,
+  'limit-hit': true,
+  'load-high': true,
+  'queue-blocked': true,
+  'queue-failing': true,
+  'queue-no-worker': true,
+  'queue-qos0-worker': false,
+  'queue-almost-full': false,
+  'queue-dead-letters': true,
+  'queue-dead-letters-lost': true,
+  'storage-not-ready': false,
+  'flow-all-paused': true,
+  'flow-gone': true,
+  'flow-error': true,
+  'flow-paused': true,
+  'flow-dropping': true,
+  'flow-almost-full': true,
+  'flow-dead-letters': true,
+  'flow-dead-letters-lost': true,
+};
+
+/** Problems of a cluster, and alarms without a known code, always show their next step. */
+export function showsNextStep({ code }: Pick<Alarm, 'code'>): boolean {
+  return !replacesStep[code as keyof typeof replacesStep];
+}
+
+export function alarmFixes({ name, facts }: Pick<Alarm, 'name' | 'facts'>): readonly Fix[] {
+  const subject = name === 'flow' || name === 'queue' ? facts?.[name] : undefined;
   if (subject !== undefined) {
     return [{ label: `Open the ${name} ${subject}`, path: `/${name}`, query: { name: subject } }];
   }

@@ -11,9 +11,10 @@ const plug: Refused = {
   username: 'plug',
   address: '::ffff:10.0.0.7',
   topic: 'tele/plug/STATE',
-  detail: 'no rule allows it',
+  detail: 'any words',
 };
 
+const rulePlace = { place: 'somewhere', source: 'rule-set', ruleSet: 'locks' } as const;
 const right = { action: 'publish', topic: 'a', deniedBy: null } as const;
 
 function ruleFor(changes: Partial<Refused>): object {
@@ -22,7 +23,7 @@ function ruleFor(changes: Partial<Refused>): object {
   return narrowestRule(refused, { action, topic: refused.topic, deniedBy: null });
 }
 
-test('the rule has one action and the topic that was refused', () => {
+test('the rule offered for a refusal has one action and the refused topic', () => {
   deepEqual(ruleFor({}), { allow: ['publish'], topics: ['tele/plug/STATE'] });
   for (const [topic, shared] of [
     ['cmnd/plug/#', false],
@@ -42,7 +43,6 @@ test('no rule is made that would allow more than the client asked for', () => {
     ...['#', '+/state', '$share/g/#'].map(topic => ({ kind: 'subscribe', topic }) as const),
     { kind: 'subscribe', topic: 'cmnd/#', clientId: '#' },
     { kind: 'subscribe', topic: 'cmnd/+/set', username: '+' },
-    { kind: 'connect', detail: `${'it may not publish its will to '.padEnd(256, 'a')}…` },
     { username: '(token)' },
   ];
   for (const one of cases) throws(() => ruleFor(one), RangeError, JSON.stringify(one));
@@ -57,18 +57,20 @@ test('a client without a login is named by its identifier and its address', () =
   });
 });
 
-test('where a rule cannot help, a page does', () => {
+test('a refusal that no new rule can solve links to the page for its cause, if there is one', () => {
   for (const [changes, label] of [
-    [{ detail: 'denied by rule set locks, rule 2' }, 'Open the rule set'],
-    [{ cause: 'bad_credentials', detail: 'There is no user of this name.' }, 'Add this user'],
-    [{ kind: 'connect', detail: 'The user is disabled.' }, 'Open the user'],
+    [{ rulePlace }, 'Open the rule set'],
+    [{ cause: 'bad_credentials', logins: ['unknown-user'] }, 'Add this user'],
+    [{ kind: 'connect', logins: ['user-disabled'] }, 'Open the user'],
+    [{ cause: 'bad_credentials' }, 'Open the user'],
+    [{ cause: 'later' as never, username: null, logins: ['later' as never] }, undefined],
     [{ cause: 'banned' }, 'Open the bans'],
     [
-      { kind: 'connect', missing: [{ ...right, deniedBy: 'rule set a, rule 1' }] },
+      { kind: 'connect', missing: [{ ...right, deniedBy: 'somewhere', rulePlace }] },
       'Open the rule set',
     ],
     [{ missing: [right, { ...right, deniedBy: 'user plug, rule 1' }] }, 'Open the user'],
-    [{ kind: 'connect', username: null, detail: 'It sent no login.' }, 'Add a user'],
+    [{ kind: 'connect', username: null, logins: ['anonymous-refused'] }, 'Add a user'],
   ] as const) {
     equal(isAllowable({ ...plug, ...changes }), false);
     equal(refusalFix({ ...plug, ...changes })?.label, label);

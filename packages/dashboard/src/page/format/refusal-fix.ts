@@ -1,12 +1,9 @@
 /** Finds what would let a refused client in: the narrowest rule, or the page to go to. */
-import type { MissingRight } from '@godwit/admin';
-import type { RefusalEntry } from '@godwit/broker';
+import type { MissingRight, RefusedAnswer } from '@godwit/admin';
+import type { LoginCode, RefusalCause } from '@godwit/broker';
 import type { Fix } from './alarm-fix.ts';
 
-type Refused = Pick<
-  RefusalEntry,
-  'kind' | 'cause' | 'clientId' | 'username' | 'address' | 'topic' | 'detail'
-> & { readonly missing?: readonly MissingRight[] | undefined };
+type Refused = Omit<RefusedAnswer, 'reason' | 'advice' | 'count' | 'firstAtMs' | 'lastAtMs'>;
 type Rule = Readonly<Record<string, unknown>>;
 
 /** The list of refusals cuts long texts after this many characters. */
@@ -25,9 +22,9 @@ export function refusalKey({
 }
 
 /** The place of the rule that denies the request; undefined if none does. */
-export function denyingRule({ missing, detail }: Refused): string | undefined {
+export function denyingRule({ missing, rulePlace }: Refused): string | undefined {
   const now = missing?.find(({ deniedBy }) => deniedBy !== null)?.deniedBy;
-  return now ?? /^denied by (.*)$/s.exec(detail)?.[1];
+  return now ?? rulePlace?.place;
 }
 
 /** Whether rules that allow would let the client in. They cannot against a rule that denies. */
@@ -40,15 +37,40 @@ export function isSolved({ missing }: Refused): boolean {
   return missing?.length === 0;
 }
 
+/** Whether a client without a user name needs one, for each reason of a refused login. */
+const asksForLogin: Readonly<Record<LoginCode, boolean>> = {
+  known: false,
+  'anonymous-allowed': false,
+  'anonymous-refused': true,
+  'unknown-to-all': false,
+  abandoned: false,
+  'authenticator-failed': false,
+  'no-password': true,
+  'unknown-user': false,
+  'wrong-password': false,
+  'user-disabled': false,
+  'wrong-client-id': false,
+  'no-certificate': false,
+  'certificate-without-name': false,
+  'certificate-name-unusable': false,
+  'no-token': false,
+  'unknown-issuer': false,
+  'token-without-user': false,
+  'token-invalid': false,
+  'service-password-not-text': false,
+  'service-ignored': false,
+  'service-denied': false,
+  'service-status': false,
+  'ldap-password-not-text': false,
+  'ldap-several-names': false,
+  'no-authenticators': true,
+  'not-local': false,
+  'no-name-for-client-id': true,
+};
+
 /** Whether the client was refused because it sent no login. */
-export function lacksLogin({ kind, username, cause, detail }: Refused): boolean {
-  const isLogin = cause === 'bad_credentials' || cause === 'not_authorized';
-  return (
-    kind === 'connect' &&
-    isLogin &&
-    username === null &&
-    /no login|user name|Anonymous/.test(detail)
-  );
+export function lacksLogin({ username, logins = [] }: Refused): boolean {
+  return username === null && logins.some(code => asksForLogin[code]);
 }
 
 /**
@@ -56,10 +78,10 @@ export function lacksLogin({ kind, username, cause, detail }: Refused): boolean 
  * @throws RangeError with a sentence, if such a rule would allow more than was asked for
  */
 export function narrowestRule(refused: Refused, { action, topic }: MissingRight): Rule {
-  const { clientId, username, detail } = refused;
+  const { clientId, username } = refused;
   const [, shared] = action === 'subscribe' ? (/^\$share\/[^/]+\/(.+)$/s.exec(topic) ?? []) : [];
   const filter = shared ?? topic;
-  if ([clientId, username ?? '', topic, detail].some(text => text.length > uncutLengthMax)) {
+  if ([clientId, username ?? '', topic].some(text => text.length > uncutLengthMax)) {
     throw new RangeError('The topic or a name is too long, so only its beginning is known.');
   }
   if (username === '(token)') throw new RangeError('The user name is a token, which is not shown.');
@@ -96,23 +118,60 @@ export function subjectOf({ username, clientId, address }: Refused): Rule {
   };
 }
 
-const limitCauses =
-  /^(connections|connect_rate|publish_rate|quota|packet_size|payload_size|storage_full)$/;
+type FixOf = (refused: Refused) => Fix | undefined;
+
+const limits: FixOf = () => ({ label: 'Open the limits', path: '/limits' });
+const client: FixOf = ({ clientId }) => ({
+  label: 'Open the client',
+  path: '/client',
+  query: { id: clientId },
+});
+const user: FixOf = ({ username, logins = [] }) => {
+  if (!username || username === '(token)') return undefined;
+  const addsUser = logins.includes('unknown-user');
+  const label = addsUser ? 'Add this user' : 'Open the user';
+  return { label, path: '/user', query: { name: username }, addsUser };
+};
+
+/** Null: no page removes the cause. */
+const fixes: Readonly<Record<RefusalCause, FixOf | null>> = {
+  bad_credentials: user,
+  not_authorized: user,
+  auth_method: null,
+  credentials_expired: null,
+  banned: () => ({ label: 'Open the bans', path: '/bans' }),
+  client_id: null,
+  taken_over: null,
+  keep_alive: null,
+  connect_timeout: null,
+  handshake: null,
+  protocol: null,
+  unsupported: null,
+  topic: null,
+  stream: null,
+  packet_size: limits,
+  payload_size: limits,
+  schema: () => ({ label: 'Open the schemas', path: '/schemas' }),
+  connections: limits,
+  connect_rate: limits,
+  publish_rate: limits,
+  quota: limits,
+  slow_client: client,
+  queue_full: client,
+  no_member: null,
+  storage_full: limits,
+  expired: null,
+  busy: null,
+  unavailable: null,
+  administrator: null,
+  other: null,
+};
 
 /** The page on which the cause is removed, if the dashboard has one. */
 export function refusalFix(refused: Refused): Fix | undefined {
-  const { cause, username, clientId, detail } = refused;
-  if (lacksLogin(refused)) return { label: 'Add a user', path: '/user' };
-  const name = /^rule set (.*), rule \d+$/s.exec(denyingRule(refused) ?? '')?.[1];
+  if (lacksLogin(refused)) return { label: 'Add a user', path: '/user', addsUser: true };
+  const denial = refused.missing?.find(({ deniedBy }) => deniedBy !== null) ?? refused;
+  const name = denial.rulePlace?.ruleSet;
   if (name !== undefined) return { label: 'Open the rule set', path: '/rule-set', query: { name } };
-  if (cause === 'banned') return { label: 'Open the bans', path: '/bans' };
-  if (cause === 'schema') return { label: 'Open the schemas', path: '/schemas' };
-  if (limitCauses.test(cause)) return { label: 'Open the limits', path: '/limits' };
-  if (cause === 'queue_full' || cause === 'slow_client') {
-    return { label: 'Open the client', path: '/client', query: { id: clientId } };
-  }
-  const isAboutUser = cause === 'bad_credentials' || cause === 'not_authorized';
-  if (!isAboutUser || !username || username === '(token)') return undefined;
-  const label = detail.includes('There is no user') ? 'Add this user' : 'Open the user';
-  return { label, path: '/user', query: { name: username } };
+  return fixes[refused.cause]?.(refused);
 }

@@ -3,7 +3,7 @@
 import { systemClock } from '@godwit/runtime';
 import type { Alarm } from '../api/answers.ts';
 import { api } from '../api/api.ts';
-import { alarmFixes, type Fix } from '../format/alarm-fix.ts';
+import { alarmFixes, type Fix, showsNextStep } from '../format/alarm-fix.ts';
 import { shortTime } from '../format/times.ts';
 import { sentence } from '../format/units.ts';
 import { alarms } from '../live/alarms.ts';
@@ -51,9 +51,6 @@ export function AlarmList({
 function AlarmItem(alarm: Alarm) {
   const { name, severity, message, since, nextStep } = alarm;
   const fixes = alarmFixes(alarm).filter(({ path }) => path !== place.value.path);
-  // The linked page does what such a step sends to the terminal for.
-  const isDoneHere =
-    name !== 'cluster' && name !== 'certificate' && nextStep?.includes('godwit ctl');
   return (
     <li class={severity}>
       <Icon name="warning" />
@@ -61,7 +58,7 @@ function AlarmItem(alarm: Alarm) {
         {sentence(message)}
         <p class="small">
           {since && `Since ${shortTime(Date.parse(since), systemClock.wallMs())}. `}
-          {nextStep && !isDoneHere && `Next step: ${nextStep}.`}
+          {nextStep && showsNextStep(alarm) && `Next step: ${nextStep}.`}
         </p>
       </div>
       {name === 'drain' ? (

@@ -2,9 +2,10 @@
 import { type ReadonlySignal, signal } from '@preact/signals';
 import { type Context, createContext } from 'preact';
 import { useContext, useMemo } from 'preact/hooks';
-import { ApiError, type Issue } from '../api/request.ts';
+import { ApiError } from '../api/request.ts';
 import { ruleIssueText } from '../format/rule-words.ts';
 import './form.css';
+import type { FieldIssue } from '@godwit/admin';
 import { notify } from './notices.tsx';
 
 type Control = HTMLInputElement | HTMLTextAreaElement | HTMLSelectElement;
@@ -13,7 +14,7 @@ export class FormState {
   /** The element; pass this as the form's `ref`. */
   readonly element: { current: HTMLFormElement | null } = { current: null };
   /** Each issue has the name of its control as `field`, or '' if no control matches. */
-  readonly #issues = signal<readonly Issue[]>([]);
+  readonly #issues = signal<readonly FieldIssue[]>([]);
   readonly #isBusy = signal(false);
 
   get isBusy(): ReadonlySignal<boolean> {
@@ -26,7 +27,7 @@ export class FormState {
   }
 
   /** Replaces the issues shown, without moving the focus. */
-  show(issues: readonly Issue[]): void {
+  show(issues: readonly FieldIssue[]): void {
     this.#issues.value = issues.map(issue => ({
       ...issue,
       message: ruleIssueText(issue.message),
@@ -53,7 +54,7 @@ export class FormState {
     this.#isBusy.value = false;
   }
 
-  #focus(issue: Issue | undefined): void {
+  #focus(issue: FieldIssue | undefined): void {
     const control = issue && this.#control(issue.field);
     if (!control) return;
     unfold(control);

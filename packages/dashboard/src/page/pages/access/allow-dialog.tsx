@@ -1,6 +1,6 @@
 /** Shows the narrowest rules that would allow what was refused, and stores them if the user agrees. */
 import { ruleText } from '@godwit/admin/wording';
-import type { Refusal } from '../../api/answers.ts';
+import type { RefusedAnswer } from '../../api/answers.ts';
 import { api } from '../../api/api.ts';
 import { nullIfMissing } from '../../api/request.ts';
 import { type Document, settingsApi } from '../../api/settings.ts';
@@ -23,7 +23,7 @@ interface Plan {
   readonly save?: () => Promise<unknown>;
 }
 
-async function planOf(refusal: Refusal, signal: AbortSignal): Promise<Plan> {
+async function planOf(refusal: RefusedAnswer, signal: AbortSignal): Promise<Plan> {
   const own = refusal.missing!.map(right => narrowestRule(refusal, right));
   const these = own.length === 1 ? 'This rule is' : 'These rules are';
   const user = refusal.username ? await api.user(refusal.username).catch(nullIfMissing) : null;
@@ -65,7 +65,7 @@ function withRules(old: unknown = [], added: readonly Document[]): Document[] {
 }
 
 /** @throws Error if the broker says that the client still lacks a right */
-async function checkSolved(refusal: Refusal): Promise<void> {
+async function checkSolved(refusal: RefusedAnswer): Promise<void> {
   const { items } = await api.refused({
     kind: refusal.kind,
     search: refusal.clientId,
@@ -80,7 +80,7 @@ async function checkSolved(refusal: Refusal): Promise<void> {
 }
 
 interface Props {
-  readonly refusal: Refusal;
+  readonly refusal: RefusedAnswer;
   readonly onAllowed: () => Promise<void>;
   readonly onClose: () => void;
 }

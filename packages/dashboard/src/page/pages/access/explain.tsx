@@ -145,12 +145,12 @@ function Question() {
   );
 }
 
-function Answer({ isAllowed, why, qosMax, steps }: Explanation) {
+function Answer({ isAllowed, why, detail = why, qosMax, steps }: Explanation) {
   return (
     <>
       <div class={isAllowed ? 'verdict' : 'verdict refused'}>
         <h2>{isAllowed ? 'Allowed' : 'Refused'}</h2>
-        <p>{why.replace(/^(refused|allowed):? /, '')}</p>
+        <p>{detail}</p>
         {qosMax !== null && <p>Up to QoS {qosMax}</p>}
       </div>
       {steps.length > 0 && (

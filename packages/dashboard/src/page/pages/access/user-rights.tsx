@@ -33,9 +33,9 @@ const columns: readonly SimpleColumn<UserRight>[] = [
   },
   {
     title: 'Comes from',
-    cell: ({ source, ruleSet, place, groups }) => (
+    cell: ({ source, ruleSet, ruleNumber, place, groups }) => (
       <span class="words">
-        {source === 'user' && `its own ${place.slice(place.lastIndexOf('rule '))}`}
+        {source === 'user' && (ruleNumber === undefined ? place : `its own rule ${ruleNumber}`)}
         {source === 'rule-set' && <a href={linkTo('/rule-set', { name: ruleSet })}>{place}</a>}
         {source === 'file' && `the file ${place}`}
         {groups.length > 0 && `, for the group ${listText(groups, 'or')}`}

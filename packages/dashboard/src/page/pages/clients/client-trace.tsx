@@ -4,12 +4,11 @@ import { apiUrl } from '../../api/request.ts';
 import { clockTime } from '../../format/times.ts';
 import { useStream } from '../../live/stream.ts';
 import './client-trace.css';
+import type { TracedPacket } from '@godwit/broker';
 
-interface Traced {
+interface Traced extends Pick<TracedPacket, 'direction' | 'packet'> {
   readonly number: number;
   readonly time: string;
-  readonly direction: string;
-  readonly packet: Readonly<Record<string, unknown>>;
 }
 
 const packetsMax = 1_000;

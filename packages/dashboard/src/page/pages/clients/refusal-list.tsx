@@ -1,7 +1,7 @@
 /** Refusals in sentences, each with the button or link that removes its cause. */
 import { systemClock } from '@godwit/runtime';
 import { useState } from 'preact/hooks';
-import type { Refusal } from '../../api/answers.ts';
+import type { RefusedAnswer } from '../../api/answers.ts';
 import {
   denyingRule,
   isAllowable,
@@ -28,14 +28,14 @@ const events = {
 } as const;
 
 interface Props {
-  readonly rows: readonly Refusal[];
+  readonly rows: readonly RefusedAnswer[];
   /** Loads the rows again. */
   readonly onAllowed: () => Promise<void>;
 }
 
 export function RefusalList({ rows, onAllowed }: Props) {
   // The dialog keeps its refusal, although the list goes on changing.
-  const [asked, setAsked] = useState<Refusal | null>(null);
+  const [asked, setAsked] = useState<RefusedAnswer | null>(null);
   return (
     <>
       <ul class="refusals" aria-label="Refusals">
@@ -58,21 +58,21 @@ export function RefusalList({ rows, onAllowed }: Props) {
 }
 
 /** Names the rights or the rule that the refusal's own detail does not name. */
-function rightsText(row: Refusal): string {
-  const { missing = [], topic, detail, kind } = row;
+function rightsText(row: RefusedAnswer): string {
+  const { missing = [], topic, rulePlace, kind } = row;
   const rule = denyingRule(row);
-  if (rule !== undefined) return detail.startsWith('denied by') ? '' : `Denied by ${rule}.`;
+  if (rule !== undefined) return rulePlace ? '' : `Denied by ${rule}.`;
   const isAboutOthers = kind === 'subscribe' && missing.some(one => one.topic !== topic);
   if (!isAboutOthers) return '';
   return `It lacks the right to subscribe to ${missing.map(one => one.topic).join(' and ')}.`;
 }
 
-function Story(row: Refusal) {
+function Story(row: RefusedAnswer) {
   const { kind, cause, clientId, username, address, topic, reason, detail, advice, home } = row;
   // For these causes the detail says all that the general reason and advice do.
   const isExplained = detail !== '' && (cause === 'not_authorized' || cause === 'bad_credentials');
   const rights = rightsText(row);
-  const said = isSolved(row) && detail === 'no rule allows it' ? 'no rule allowed it then' : detail;
+  const said = isSolved(row) && row.rulePlace === null ? 'no rule allowed it then' : detail;
   // The broker counts a client's refused messages in one entry, whatever their topics.
   const hasOtherTopics = topic !== '' && kind !== 'subscribe';
   const facts = [
@@ -106,7 +106,7 @@ function Story(row: Refusal) {
   );
 }
 
-function Remedy({ row, onAllow }: { readonly row: Refusal; readonly onAllow: () => void }) {
+function Remedy({ row, onAllow }: { readonly row: RefusedAnswer; readonly onAllow: () => void }) {
   if (mayGrant.value && isAllowable(row)) {
     return (
       <button type="button" class="primary" onClick={onAllow}>
@@ -115,6 +115,6 @@ function Remedy({ row, onAllow }: { readonly row: Refusal; readonly onAllow: () 
     );
   }
   const fix = refusalFix(row);
-  const isOffered = fix !== undefined && (mayGrant.value || !fix.label.startsWith('Add'));
+  const isOffered = fix !== undefined && (mayGrant.value || !fix.addsUser);
   return isOffered ? <FixLinks fixes={[fix]} /> : null;
 }

@@ -1,5 +1,6 @@
 /** The clients that send and receive the most. */
 
+import type { ClientTraffic as Row, TrafficQuery } from '@godwit/broker';
 import { useSignal } from '@preact/signals';
 import { request } from '../../api/request.ts';
 import { bytes, count } from '../../format/units.ts';
@@ -15,18 +16,11 @@ const counters = [
   ['messagesOut', 'Messages out'],
   ['bytesOut', 'Bytes out'],
 ] as const;
-type Counter = (typeof counters)[number][0];
-
-interface Row extends Readonly<Record<'total' | 'perSecond', Record<Counter, number>>> {
-  readonly clientId: string;
-  readonly username: string | null;
-  readonly address: string;
-}
 
 const refreshMs = 2_000;
 
 export function Traffic() {
-  const sort = useSignal<Counter>('messagesIn');
+  const sort = useSignal<TrafficQuery['sort']>('messagesIn');
   const query = { sort: sort.value, limit: 50 };
   const list = useResource(
     query.sort,

@@ -1,12 +1,10 @@
 /** The certificates in use and their expiry; nothing for a broker without TLS. */
+
+import type { CertificateAnswer as Certificate } from '@godwit/admin';
 import { request } from '../../api/request.ts';
 import { fullTime } from '../../format/times.ts';
 import { useResource } from '../../live/resource.ts';
 import { SimpleTable } from '../../parts/simple-table.tsx';
-
-interface Certificate extends Readonly<Record<'file' | 'names' | 'state', string>> {
-  readonly expiresAtMs: number;
-}
 
 const refreshMs = 10_000;
 

@@ -1,18 +1,13 @@
 /** The load of each home, if there are several. */
+
+import type { HomeAnswer as Home } from '@godwit/admin';
 import type { ComponentChildren } from 'preact';
-import type { Sample } from '../../api/answers.ts';
 import { request } from '../../api/request.ts';
 import { count, latency } from '../../format/units.ts';
 import { useResource } from '../../live/resource.ts';
 import { type SimpleColumn, SimpleTable } from '../../parts/simple-table.tsx';
 
 /** A home that is not up has only `home` and `isUp`. */
-interface Home extends Readonly<Record<'home' | 'shares' | 'peerBacklog', number>> {
-  readonly isUp: boolean;
-  readonly node: string | null;
-  readonly sample: Sample;
-}
-
 const refreshMs = 2_000;
 
 function figure(

@@ -1,4 +1,6 @@
 /** Lists and edits the limits of single clients, users and groups. */
+
+import type { ClientLimitAnswer as Rule } from '@godwit/admin';
 import { request } from '../../api/request.ts';
 import { bytes, count } from '../../format/units.ts';
 import { useResource } from '../../live/resource.ts';
@@ -24,13 +26,6 @@ const limits = [
   ['queueMessagesMax', 'Queued messages', count],
   ['queueBytesMax', 'Queued bytes', bytes],
 ] as const;
-
-interface Rule extends Partial<Record<(typeof limits)[number][0], number>> {
-  readonly kind: string;
-  readonly value: string;
-  /** Whether the limits survive a reload and a restart. */
-  readonly stored?: boolean;
-}
 
 const put = (body: Rule): Promise<unknown> => request('PUT', path, { body });
 
@@ -82,7 +77,10 @@ export function ClientLimits() {
     request<{ items: readonly Rule[] }>('GET', path, { signal }),
   );
   const { query } = place.value;
-  const asked = { kind: query.get('kind') ?? 'clientId', value: query.get('value') ?? '' };
+  const asked = {
+    kind: (query.get('kind') ?? 'clientId') as Rule['kind'],
+    value: query.get('value') ?? '',
+  };
   const rule =
     list.data?.items.find(({ kind, value }) => kind === asked.kind && value === asked.value) ??
     asked;
@@ -120,7 +118,7 @@ function RuleForm({ rule, saved }: { readonly rule: Rule; readonly saved: () => 
   const form = useFormState();
   const submit = (fields: FormData): Promise<void> => {
     const changed: Rule = {
-      kind: textOf(fields, 'kind'),
+      kind: textOf(fields, 'kind') as Rule['kind'],
       value: textOf(fields, 'value'),
       stored: fields.has('stored'),
     };
