@@ -18,8 +18,8 @@ import type { ByteStream } from '@godwit/transport';
 import { listenTcp, listenWebSocket } from '@godwit/transport/node';
 import { type BuildOptions, build as buildByEsbuild, stop as stopEsbuild } from 'esbuild';
 import { build as buildByVite, type Rolldown } from 'vite';
-import { packArchives } from '../../tools/distribution/archives.ts';
 import { version } from '../../tools/distribution/workspace.ts';
+import { packArchives } from '../support/archives.ts';
 import { exportedFiles } from '../support/exported-files.ts';
 import { suiteMs } from '../support/inbox.ts';
 

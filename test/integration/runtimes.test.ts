@@ -11,6 +11,7 @@ import { Broker } from '@godwit/broker';
 import { Fixture } from '@godwit/testkit/fixture';
 import type { ByteStream } from '@godwit/transport';
 import { listenTcp, listenWebSocket } from '@godwit/transport/node';
+import { stop as stopEsbuild } from 'esbuild';
 import { assembleClient } from '../../tools/distribution/client-package.ts';
 import { deadlineMs } from '../support/inbox.ts';
 import { skipWhereMissing } from '../support/installed.ts';
@@ -45,6 +46,7 @@ suite('the client runs on', { skip: skipWhereMissing(await missing()) }, () => {
 
   before(async () => {
     home = fixture.folder;
+    fixture.defer(stopEsbuild);
     await run('tsc', ['-b', 'packages/client'], { cwd: root });
     await assembleClient(join(home, 'node_modules/@godwit/client'));
     await cp(join(import.meta.dirname, 'runtimes/client.ts'), join(home, 'client.ts'));

@@ -27,7 +27,7 @@ function start(t: TestContext) {
     await tests.run(fixture.write(`${files}.mjs`, imports + source), (event: TestEvent) => {
       if (event.type === 'passed') results.push(`passed ${event.title}`);
       else if ('reason' in event) results.push(`${event.type} ${event.title}: ${event.reason}`);
-      else if (event.type === 'running' && isDue(event.titles)) clock.advance(hangMs);
+      else if (event.type === 'running' && isDue(event.titles)) void clock.advance(hangMs);
     });
     return results;
   };

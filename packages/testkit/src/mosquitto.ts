@@ -64,12 +64,10 @@ export async function startMosquitto(options: MosquittoOptions = {}): Promise<Mo
   const child = spawn(file, args, { stdio: ['ignore', 'ignore', 'pipe'] });
   const kill = (): void => void child.kill('SIGKILL');
   process.once('exit', kill);
-  const ended = once(child, 'exit')
-    .then(() => {})
-    .finally(() => {
-      process.off('exit', kill);
-      return fixture.close();
-    });
+  const ended = once(child, 'exit').then(() => {
+    process.off('exit', kill);
+    return fixture.close();
+  });
   const said: string[] = [];
   for await (const line of createInterface({ input: child.stderr })) {
     said.push(line);

@@ -3,8 +3,8 @@ import { deepEqual, equal, match } from 'node:assert/strict';
 import { join } from 'node:path';
 import { after, before, suite, test } from 'node:test';
 import { Fixture } from '@godwit/testkit/fixture';
-import { packArchives } from '../../../tools/distribution/archives.ts';
 import { version } from '../../../tools/distribution/workspace.ts';
+import { packArchives } from '../../support/archives.ts';
 import { npmPackages } from '../install/npm-packages.ts';
 import { root, Shell } from '../install/shell.ts';
 

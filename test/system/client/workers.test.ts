@@ -9,7 +9,7 @@ import { test } from 'node:test';
 import { sleep, systemClock } from '@godwit/runtime';
 import { until } from '@godwit/testkit';
 import { Program } from '@godwit/testkit/program';
-import { packArchives } from '../../../tools/distribution/archives.ts';
+import { packArchives } from '../../support/archives.ts';
 import { type Json, Site } from '../../support/site.ts';
 
 const rounds = Number(process.env.GODWIT_ROUNDS ?? 1);

@@ -8,7 +8,7 @@ import { after, before, suite, test } from 'node:test';
 import { promisify } from 'node:util';
 import { Fixture } from '@godwit/testkit/fixture';
 import type { Program } from '@godwit/testkit/program';
-import { packArchives } from '../../../tools/distribution/archives.ts';
+import { packArchives } from '../../support/archives.ts';
 import { exportedFiles } from '../../support/exported-files.ts';
 
 interface Manifest {

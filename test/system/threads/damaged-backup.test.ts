@@ -39,7 +39,11 @@ async function serving<T>(
   const { urls } = await site.startWith(site.write('godwit.toml', toml), [
     'limits.loopDelayMaxMs=0',
   ]);
-  return use(urls[0]).finally(() => site.stop());
+  try {
+    return await use(urls[0]);
+  } finally {
+    await site.stop();
+  }
 }
 
 /** How many of the devices get their stored message before a new one. */
