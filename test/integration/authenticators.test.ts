@@ -26,6 +26,8 @@ import { listenLocally } from '../support/listen-locally.ts';
 import { mosquittoClients } from '../support/mosquitto-clients.ts';
 import { Site } from '../support/site.ts';
 
+/** The broker rounds a deadline up to its next tick, which is at most this far away. */
+const tickMs = 1_000;
 const [listener] = defaultConfig.listeners;
 const { publicKey, privateKey } = generateKeyPairSync('ed25519');
 
@@ -85,7 +87,7 @@ suite('authenticators', { timeout: suiteMs }, () => {
     const code = new Promise(resolve => {
       short.once('disconnect', ({ reasonCode }) => resolve(reasonCode));
     });
-    await time.advance(2_000);
+    await time.advance(2_000 + tickMs);
     equal(await code, 0xa0);
   });
 
@@ -106,7 +108,7 @@ suite('authenticators', { timeout: suiteMs }, () => {
     await raw.expect({ type: PacketType.auth, reasonCode: 0 });
     await time.advance(2_500);
     await raw.expectNothing();
-    await time.advance(1_500);
+    await time.advance(1_500 + tickMs);
     await raw.expect({ type: PacketType.disconnect, reasonCode: 0xa0 });
     raw.stream.destroy();
   });
