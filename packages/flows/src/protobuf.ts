@@ -2,11 +2,13 @@
 import { openProtobuf } from './decode/protobuf-decoder.ts';
 import { formatJson } from './rules/exact-json.ts';
 
+export { ProtoError } from './decode/proto-error.ts';
+
 /**
  * Returns a function that gives the JSON of a message, or null for a deletion. That function throws
  * RangeError for a payload that it cannot read.
  *
- * @throws Error whose message starts with `proto:` or `type:`
+ * @throws ProtoError
  */
 export async function protobufToJson(
   file: string,
@@ -14,9 +16,7 @@ export async function protobufToJson(
 ): Promise<(message: { readonly payload: Uint8Array; readonly retain: boolean }) => string | null> {
   const decoder = await openProtobuf(file, typeName);
   return message => {
-    const decoded = decoder.decode(message);
-    if (decoded.result !== 'decoded') throw new RangeError(decoded.reason.replace('decode: ', ''));
-    const [{ payload }] = decoded.values;
+    const { payload } = decoder.decodeOrThrow(message);
     return payload === undefined ? null : formatJson(payload);
   };
 }

@@ -34,9 +34,9 @@ export async function decodingOf({ decode, proto, type }: DecodeValues): Promise
   if (proto === undefined || type === undefined) {
     throw new UsageError('--decode protobuf needs --proto FILE and --type NAME');
   }
-  const { protobufToJson } = await import('@godwit/flows/protobuf');
+  const { ProtoError, protobufToJson } = await import('@godwit/flows/protobuf');
   const toJson = await protobufToJson(proto, type).catch((error: Error) => {
-    throw new UsageError(`--${error.message}`);
+    throw error instanceof ProtoError ? new UsageError(`--${error.key}: ${error.reason}`) : error;
   });
   return { decoded: message => withJson(message, () => toJson(message)) };
 }

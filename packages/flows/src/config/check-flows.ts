@@ -1,6 +1,8 @@
 /** Checks remotes and flows. Only {@link checkProtoFiles} does I/O. */
+
 import { isValidTopicName, parseTopicFilter } from '@godwit/protocol';
 import { nearest } from '@godwit/runtime';
+import { ProtoError } from '../decode/proto-error.ts';
 import type { RemoteKind, Role, TargetOptions } from '../remotes/remote.ts';
 import { parseEndpoint } from '../rules/endpoint.ts';
 import { RuleSyntaxError } from '../rules/expression.ts';
@@ -21,6 +23,8 @@ export interface FlowFault {
   readonly message: string;
   /** The place of the fault in the key's text, counted from 0. */
   readonly offset?: number;
+  /** For a file that cannot be read: the system's error code, such as `ENOENT`. */
+  readonly systemCode?: string;
 }
 
 /** Each flow to files may hold a batch of 32 MiB. */
@@ -67,7 +71,7 @@ export async function checkProtoFiles({ flows = [] }: FlowsSettings): Promise<Fl
   for (const [index, flow] of flows.entries()) {
     const { decode, proto, type } = flow;
     if (decode !== 'protobuf' || proto === undefined || type === undefined) continue;
-    const { loadProtoType, noSuchType, ProtoError } = await import('../decode/proto-file.ts');
+    const { loadProtoType, noSuchType } = await import('../decode/proto-file.ts');
     try {
       const { types } = await loadProtoType(proto, type);
       for (const { key, typeName } of new Rule(flow, null).protobufCalls) {
@@ -79,7 +83,8 @@ export async function checkProtoFiles({ flows = [] }: FlowsSettings): Promise<Fl
       }
     } catch (error) {
       if (!(error instanceof ProtoError)) throw error;
-      faults.push({ path: ['flows', `${index}`, error.key], message: error.reason });
+      const { key, reason: message, systemCode } = error;
+      faults.push({ path: ['flows', `${index}`, key], message, ...(systemCode && { systemCode }) });
     }
   }
   return faults;

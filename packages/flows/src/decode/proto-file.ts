@@ -6,22 +6,10 @@ import { dirname, join, resolve } from 'node:path';
 import { nearest } from '@godwit/runtime';
 import type { Namespace, Type } from 'protobufjs';
 import { needing } from '../remotes/connecting.ts';
-import { RemoteError } from '../remotes/remote-error.ts';
+import { ProtoError } from './proto-error.ts';
 
 const filesMax = 1000;
 const fileBytesMax = 4 * 1024 * 1024;
-
-/** The key `proto` or `type` of a flow is wrong. */
-export class ProtoError extends RemoteError {
-  readonly key: 'proto' | 'type';
-  readonly reason: string;
-
-  constructor(key: ProtoError['key'], reason: string) {
-    super('failed', `${key}: ${reason}`);
-    this.key = key;
-    this.reason = reason;
-  }
-}
 
 export interface ProtoType {
   readonly type: Type;
@@ -34,7 +22,7 @@ export interface ProtoType {
 /** @throws ProtoError */
 export async function loadProtoType(file: string, typeName: string): Promise<ProtoType> {
   const { root, digest } = await loadFiles(resolve(file)).catch(error => {
-    throw new ProtoError('proto', (error as Error).message);
+    throw new ProtoError('proto', error.message, error.syscall && error.code);
   });
   const types = new Map(typesIn(root).map(type => [type.fullName.slice(1), type]));
   const type = types.get(typeName.replace(/^\./, ''));

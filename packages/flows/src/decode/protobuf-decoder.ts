@@ -2,7 +2,7 @@
 import { shortestFloat, whole } from '@godwit/protocol/sparkplug';
 import type { Enum, Field, MapField, Type } from 'protobufjs';
 import { toTime } from '../rules/times.ts';
-import type { DecodeField, FieldPath, FlowMessage } from '../rules/variables.ts';
+import type { DecodedValue, DecodeField, FieldPath, FlowMessage } from '../rules/variables.ts';
 import type { Decoded } from './decoder.ts';
 import { loadProtoType, type ProtoType } from './proto-file.ts';
 
@@ -32,6 +32,8 @@ export interface ProtobufDecoder {
   /** Changes when one of the `.proto` files does. */
   readonly digest: string;
   decode(message: Pick<FlowMessage, 'payload' | 'retain'>, valuesMax?: number): Decoded;
+  /** @throws RangeError for a payload that `decode` would make a dead letter */
+  decodeOrThrow(message: Pick<FlowMessage, 'payload' | 'retain'>): DecodedValue;
 }
 
 /**
@@ -64,26 +66,31 @@ class TypeDecoder implements ProtobufDecoder {
     this.digest = digest;
   }
 
-  decode(
+  decode(message: Pick<FlowMessage, 'payload' | 'retain'>, valuesMax?: number): Decoded {
+    try {
+      return { result: 'decoded', values: [this.decodeOrThrow(message, valuesMax)] };
+    } catch (error) {
+      return { result: 'dead', reason: `decode: ${(error as Error).message}` };
+    }
+  }
+
+  decodeOrThrow(
     { payload, retain }: Pick<FlowMessage, 'payload' | 'retain'>,
     valuesMax: number = flowValuesMax,
-  ): Decoded {
-    if (retain && payload.length === 0)
-      return { result: 'decoded', values: [{ payload: undefined }] };
+  ): DecodedValue {
+    if (retain && payload.length === 0) return { payload: undefined };
     if (payload.length > payloadBytesMax) {
-      const reason = `decode: the payload has ${payload.length} bytes; at most 1 MiB is decoded`;
-      return { result: 'dead', reason };
+      throw new RangeError(`the payload has ${payload.length} bytes; at most 1 MiB is decoded`);
     }
     this.#values = 0;
     this.#valuesMax = valuesMax;
     try {
       const isMapped = !this.#readsInside('payload', this.#type, false);
       const value = this.#read(this.#type, payload, isMapped);
-      return { result: 'decoded', values: [{ payload: value, decodeField: this.#decodeField }] };
+      return { payload: value, decodeField: this.#decodeField };
     } catch (error) {
       const name = this.#type.fullName.slice(1);
-      const reason = `decode: the payload cannot be read as ${name}: ${(error as Error).message}`;
-      return { result: 'dead', reason };
+      throw new RangeError(`the payload cannot be read as ${name}: ${(error as Error).message}`);
     }
   }
 

@@ -86,7 +86,7 @@ export function openPostgresTarget(
         return TableTarget.open(database, place, flow, () => database.prepare());
       },
       // 28000: the server's rules may allow this user only without TLS.
-      ({ message }) => /does not support SSL|\(28000\)/.test(message),
+      error => Object(error).sqlState === '28000' || error.message.includes('does not support SSL'),
     );
   });
 }
@@ -214,7 +214,8 @@ class Postgres implements Database {
     if ((blamesRow && messageCount > 0) || (code === queryCanceled && messageCount > 1)) {
       return new RemoteError('refused', message);
     }
-    return new RemoteError(/^(0A|28|3D|3F|42)/.test(code) ? 'failed' : 'down', message);
+    const kind = /^(0A|28|3D|3F|42)/.test(code) ? 'failed' : 'down';
+    return Object.assign(new RemoteError(kind, message), { sqlState: code });
   }
 
   async close(): Promise<void> {
