@@ -38,9 +38,10 @@ function withAdvice(error: ConfigError, { name, gid }: ServiceUser, isService: b
   const denied = `; user ${name} needs it: chgrp ${gid} FILE && chmod g+r FILE, and a way through its folders`;
   const relative = '; the service starts in /, so give the full path';
   return new ConfigError(
-    error.issues.map(({ place, message }) => {
-      if (/EACCES|EPERM/.test(message)) return { place, message: message + denied };
-      const isMissing = isService && message.includes('does not exist');
+    error.issues.map(({ place, message, systemCode }) => {
+      if (systemCode === 'EACCES' || systemCode === 'EPERM')
+        return { place, message: message + denied };
+      const isMissing = isService && systemCode === 'ENOENT';
       return { place, message: isMissing ? message + relative : message };
     }),
   );

@@ -61,22 +61,25 @@ interface SchemaFault {
   readonly message: string;
 }
 
-/** Checks one table of a list such as `[[flows]]` against the schema, and adds its defaults. */
+/**
+ * Checks one table of a list such as `[[flows]]` against the schema, and adds its defaults. The
+ * messages name each key by its path within the table.
+ */
 export function checkTable(list: string, table: object): { value?: object; faults: SchemaFault[] } {
   const given = { [list]: [table] };
   const { data, error } = configSchema.safeParse(given, once);
   if (error === undefined) return { value: valueAt(data, [list, '0']) as object, faults: [] };
-  return { faults: error.issues.flatMap(issue => faultsOf(issue, given)) };
+  return { faults: error.issues.flatMap(issue => faultsOf(issue, given, 2)) };
 }
 
 /** The error message for an unknown key. */
-export function unknownKey(path: Path): string {
+export function unknownKey(path: Path, shownKey: string = path.join('.')): string {
   const name = path.at(-1) ?? '';
   const siblings = Object.keys(nodeAt(path.slice(0, -1))?.properties ?? {});
   const guess = nearest(name, siblings);
-  if (guess !== undefined) return `there is no ${path.join('.')}; did you mean ${guess}?`;
+  if (guess !== undefined) return `there is no ${shownKey}; did you mean ${guess}?`;
   const isListed = siblings.length > 0 && siblings.length <= listedMax;
-  return `there is no ${path.join('.')}${isListed ? `; expected ${siblings.join(', ')}` : ''}`;
+  return `there is no ${shownKey}${isListed ? `; expected ${siblings.join(', ')}` : ''}`;
 }
 
 function listenerIssues({ listeners }: Config, layers: Layers): ConfigIssue[] {
@@ -84,10 +87,9 @@ function listenerIssues({ listeners }: Config, layers: Layers): ConfigIssue[] {
     const path = ['listeners', `${at}`];
     const given =
       at === 0 && layers.value.listeners === undefined ? {} : valueAt(layers.value, path);
-    return listenerFaults(listener, Object.keys(given as object)).map(({ key, message }) => {
-      const where = key === '' ? path : [...path, ...key.split('.')];
-      return { place: layers.placeOf(where), message: `${where.join('.')} ${message}` };
-    });
+    return listenerFaults(listener, Object.keys(given as object)).map(fault =>
+      layers.issueAt(fault.key === '' ? path : [...path, ...fault.key.split('.')], fault),
+    );
   });
 }
 
@@ -127,40 +129,33 @@ function streamIssues(config: Config, layers: Layers): ConfigIssue[] {
     const advice = 'name the topics, and add their past with "godwit ctl flow NAME replay"';
     faults.push({ path: `flows.${at}.from`, message: `cannot be a stream or queue; ${advice}` });
   }
-  return faults.map(({ path, message }) => ({
-    place: layers.placeOf(path.split('.')),
-    message: `${path} ${message}`,
-  }));
+  return faults.map(fault => layers.issueAt(fault.path.split('.'), fault));
 }
 
 async function schemaIssues({ schemas = [] }: Config, layers: Layers): Promise<ConfigIssue[]> {
   if (schemas.length === 0) return [];
   const faults = await (await import('./checks/payload-checks.ts')).schemaFaults(schemas, true);
-  return faults.map(({ path, message }) => ({
-    place: layers.placeOf(path),
-    message: `${path.join('.')} ${message}`,
-  }));
+  return faults.map(fault => layers.issueAt(fault.path, fault));
 }
 
 function adminIssues({ admin }: Config, layers: Layers): ConfigIssue[] {
-  return adminFaults(admin).map(({ key, message }) => {
-    const path = ['admin', ...key.split('.')];
-    return { place: layers.placeOf(path), message: `${path.join('.')} ${message}` };
-  });
+  return adminFaults(admin).map(fault => layers.issueAt(['admin', ...fault.key.split('.')], fault));
 }
 
-function faultsOf(issue: z.core.$ZodIssue, given: object): SchemaFault[] {
+/** @param hiddenSteps the number of steps at the start of a path that messages leave out */
+function faultsOf(issue: z.core.$ZodIssue, given: object, hiddenSteps = 0): SchemaFault[] {
   const path = issue.path.map(String);
+  const shownPath = path.slice(hiddenSteps);
   if (issue.code === 'unrecognized_keys') {
     return issue.keys.map(key => ({
       path: [...path, key],
-      message: unknownKey([...path, key]),
+      message: unknownKey([...path, key], [...shownPath, key].join('.')),
     }));
   }
   const node = nodeAt(path);
   const expected = node === undefined ? issue.message : `expected ${expectation(node)}`;
   const found = node?.secret === true ? hidden : shown(valueAt(given, path));
-  const message = `${path.join('.')} is ${found}; ${expected}`;
+  const message = `${shownPath.join('.')} is ${found}; ${expected}`;
   return [{ path, message }];
 }
 

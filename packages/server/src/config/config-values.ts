@@ -20,7 +20,7 @@ export function configValues({ config, places }: InUse): readonly ConfigValue[] 
     return {
       key,
       value,
-      source: sourceOf(places.get(key)),
+      source: places.get(key) ?? null,
       isLive: isLiveKey(key),
       description,
     };
@@ -46,11 +46,6 @@ export async function checkAgain(inUse: Config, { again }: LoadedConfig): Promis
     return { issues: [], changes };
   } catch (error) {
     if (!(error instanceof ConfigError)) throw error;
-    return { issues: error.issues, changes: [] };
+    return { issues: error.issues.map(({ place, message }) => ({ place, message })), changes: [] };
   }
-}
-
-/** Strips the value from a `--set` option, because it may be a secret. */
-function sourceOf(place: string | undefined): string | null {
-  return place?.replace(/^(--set [^=]+)=.*$/s, '$1') ?? null;
 }

@@ -3,18 +3,28 @@
  * `checkConfig`.
  */
 import { parse, TomlError } from 'smol-toml';
-import { ConfigError, type ConfigIssue } from './config-error.ts';
+import { ConfigError, type ConfigIssue, type Fault } from './config-error.ts';
 import type { Path } from './schema-node.ts';
 import { textPosition } from './toml/text-position.ts';
 import { pathKey, tomlLines } from './toml/toml-lines.ts';
 
 type Table = Record<string, unknown>;
 
+/** Where a value came from. */
+interface Origin {
+  /** The origin as an error shows it. */
+  readonly place: string;
+  /** Replaces a `place` that has the value, which may be a secret, outside errors. */
+  readonly source?: string | undefined;
+  /** The line in the file, counted from 1. */
+  readonly line?: number;
+}
+
 export class Layers {
   readonly value: Table;
   /** Errors found while merging the layers. */
   readonly issues: ConfigIssue[];
-  readonly #places: Map<string, string>;
+  readonly #origins: Map<string, Origin>;
   readonly #isList: (path: Path) => boolean;
   #file = { name: '', text: '' };
 
@@ -23,7 +33,7 @@ export class Layers {
     this.#isList = isList;
     this.value = {};
     this.issues = [];
-    this.#places = new Map();
+    this.#origins = new Map();
   }
 
   /**
@@ -41,11 +51,12 @@ export class Layers {
       ]);
     }
     this.#file = { name, text };
-    for (const [key, line] of tomlLines(text)) this.#places.set(key, `${name}:${line}`);
+    for (const [key, line] of tomlLines(text))
+      this.#origins.set(key, { place: `${name}:${line}`, line });
   }
 
   /** Sets one value, creating missing parent tables and list items. */
-  set(path: Path, value: unknown, place: string): void {
+  set(path: Path, value: unknown, place: string, source?: string): void {
     let parent: unknown = this.value;
     for (const [index, step] of path.entries()) {
       if (typeof parent !== 'object' || parent === null) return;
@@ -62,30 +73,44 @@ export class Layers {
       }
       parent = table[step];
     }
-    this.#places.set(pathKey(path), place);
+    this.#origins.set(pathKey(path), { place, source });
   }
 
   /** Where each value came from, by its key, as `limits.inflightMax`. */
   places(): ReadonlyMap<string, string> {
-    return new Map(Array.from(this.#places, ([key, place]) => [key.replaceAll('\0', '.'), place]));
+    return new Map(
+      Array.from(this.#origins, ([key, { place, source }]) => [
+        key.replaceAll('\0', '.'),
+        source ?? place,
+      ]),
+    );
   }
 
   /** Like {@link placeOf}, with the line and column of the character at `offset` in the value. */
   placeIn(path: Path, offset?: number): string {
-    const place = this.placeOf(path);
+    const { place, line = 0 } = this.#originOf(path);
     if (offset === undefined) return place;
     const { name, text } = this.#file;
-    const line = place.startsWith(`${name}:`) ? Number(place.slice(name.length + 1)) : 0;
     const position = line > 0 ? textPosition(text, line, path.at(-1)!, offset) : null;
     return position === null ? `${place}, character ${offset + 1}` : `${name}:${position}`;
   }
 
   /** Where the value at `path`, or the nearest table around it, came from. */
   placeOf(path: Path): string {
+    return this.#originOf(path).place;
+  }
+
+  /** The issue for a fault whose message is worded to follow the key at `path`. */
+  issueAt(path: Path, { message, systemCode }: Fault): ConfigIssue {
+    const issue = { place: this.placeOf(path), message: `${path.join('.')} ${message}` };
+    return systemCode === undefined ? issue : { ...issue, systemCode };
+  }
+
+  #originOf(path: Path): Origin {
     for (let length = path.length; length > 0; length--) {
-      const place = this.#places.get(pathKey(path.slice(0, length)));
-      if (place !== undefined) return place;
+      const origin = this.#origins.get(pathKey(path.slice(0, length)));
+      if (origin !== undefined) return origin;
     }
-    return 'configuration';
+    return { place: 'configuration' };
   }
 }

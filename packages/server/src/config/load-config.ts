@@ -54,6 +54,6 @@ async function textOf(file: string): Promise<string> {
   } catch (error) {
     const code = (error as NodeJS.ErrnoException).code;
     const message = code === 'ENOENT' ? 'there is no such file' : whyUnreadable(error);
-    throw new ConfigError([{ place: file, message }]);
+    throw new ConfigError([{ place: file, message, systemCode: code }]);
   }
 }

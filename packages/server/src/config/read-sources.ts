@@ -46,7 +46,7 @@ function addFile(layers: Layers, file: string, text: string): void {
   } catch (error) {
     const firstLine = /^[ \t]*[^\s#].*/m.exec(text)?.[0] ?? '';
     if (!mosquittoLine.test(text) || /^\s*(\[|[\w.]+\s*=)/.test(firstLine)) throw error;
-    const advice = `"godwit migrate mosquitto --conf ${file}" converts it, and "godwit setup --mosquitto" also takes over the data`;
+    const advice = `"godwit migrate mosquitto --conf ${file} --data-dir FOLDER" converts it, and "godwit setup --mosquitto" also takes over the data`;
     throw new ConfigError([
       { place: file, message: `this is Mosquitto's format, not TOML; ${advice}` },
     ]);
@@ -82,14 +82,20 @@ function addAssignment(layers: Layers, assignment: string): void {
   if (nodeAt(path) === undefined) {
     layers.issues.push({ place, message: unknownKey(path) });
   } else {
-    addText(layers, path, text, `--set ${name}=${shownValue(text, path.join('.'))}`);
+    addText(
+      layers,
+      path,
+      text,
+      `--set ${name}=${shownValue(text, path.join('.'))}`,
+      `--set ${name}`,
+    );
   }
 }
 
-function addText(layers: Layers, path: Path, text: string, place: string): void {
+function addText(layers: Layers, path: Path, text: string, place: string, source?: string): void {
   const node = nodeAt(path)!;
   if (node.type === 'object' || node.type === 'array') {
     const message = `${path.join('.')} is a table or a list; set its keys one by one`;
     layers.issues.push({ place, message });
-  } else layers.set(path, valueOfText(node, text), place);
+  } else layers.set(path, valueOfText(node, text), place, source);
 }

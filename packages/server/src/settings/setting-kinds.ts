@@ -113,12 +113,7 @@ export const settingKinds: ReadonlyMap<string, SettingKind> = new Map<string, Se
 function parseTable<Value>(list: string, table: object): Value {
   const { value, faults } = checkTable(list, table);
   if (value !== undefined) return value as Value;
-  throw invalid(
-    faults.map(({ path, message }) => ({
-      field: path.slice(2).join('.'),
-      message: message.replace(`${list}.0.`, ''),
-    })),
-  );
+  throw invalid(faults.map(({ path, message }) => ({ field: path.slice(2).join('.'), message })));
 }
 
 function withName(name: string, document: SettingDocument): object {

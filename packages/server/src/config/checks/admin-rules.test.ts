@@ -5,7 +5,7 @@ import { Fixture } from '@godwit/testkit/fixture';
 import { defaultConfig } from '../config.ts';
 import { adminFaults } from './admin-rules.ts';
 
-test('adminFaults says what is wrong with tokens and users', t => {
+test('each invalid admin token and user is reported with its key', t => {
   const fixture = new Fixture(t);
   const token = { name: 'a', scopes: ['read'] } as const;
   const tokens = [
@@ -29,13 +29,21 @@ test('adminFaults says what is wrong with tokens and users', t => {
     { key: 'tokens.0', message: 'needs either sha256 or file' },
     { key: 'tokens.1.sha256', message: 'is not 64 hexadecimal digits' },
     { key: 'tokens.1.expires', message: 'is "soon"; expected a time' },
-    { key: 'tokens.2.file', message: 'is "/nowhere/token", which does not exist' },
+    {
+      key: 'tokens.2.file',
+      message: 'is "/nowhere/token", which does not exist',
+      systemCode: 'ENOENT',
+    },
     {
       key: 'users.0.passwordHash',
-      message: 'is not a password hash; create one with godwit passwd',
+      message: 'is not a password hash; use the line that "godwit passwd - anna" prints',
     },
     { key: 'users.1.name', message: 'is "anna", which another user already has' },
-    { key: 'users.3.file', message: 'is "/nowhere/hash", which does not exist' },
+    {
+      key: 'users.3.file',
+      message: 'is "/nowhere/hash", which does not exist',
+      systemCode: 'ENOENT',
+    },
     { key: 'users.4', message: 'needs either passwordHash or file' },
   ]);
 });

@@ -1,7 +1,6 @@
 /** Admin listener checks that the schema cannot express, and the reading of its tokens. */
 import { createHash } from 'node:crypto';
 import { userOf } from '@godwit/auth';
-import { readTextFile, whyUnreadable } from '@godwit/runtime/text-file';
 import { isLoopback } from '../../loopback.ts';
 import type {
   AdminConfig,
@@ -9,27 +8,25 @@ import type {
   AdminTokenConfig,
   AdminUserConfig,
 } from '../config.ts';
+import { type Fault, faultOf } from '../config-error.ts';
+import { textOf } from '../files/security-files.ts';
 import { isNetwork } from '../is-network.ts';
 
 const tokenLengthMin = 16;
 
-interface AdminFault {
+interface AdminFault extends Fault {
   /** The key's path below `admin`. */
   readonly key: string;
-  readonly message: string;
 }
 
 export function adminFaults(admin: AdminConfig): readonly AdminFault[] {
   const { host, port, tokens, users, proxy } = admin;
   const faults = tokens.flatMap((token, at) =>
-    tokenFaults(token).map(({ key, message }) => ({ key: `tokens.${at}${key}`, message })),
+    tokenFaults(token).map(fault => ({ ...fault, key: `tokens.${at}${fault.key}` })),
   );
   for (const [at, user] of users.entries()) {
     const { name } = user;
-    const found = userFaults(user).map(({ key, message }) => ({
-      key: `users.${at}${key}`,
-      message,
-    }));
+    const found = userFaults(user).map(fault => ({ ...fault, key: `users.${at}${fault.key}` }));
     faults.push(...found);
     if (users.findIndex(other => other.name === name) < at) {
       const message = `is ${JSON.stringify(name)}, which another user already has`;
@@ -84,14 +81,14 @@ function tokenFaults(token: AdminTokenConfig): AdminFault[] {
     try {
       tokenHash(token);
     } catch (error) {
-      faults.push({ key: '.file', message: (error as Error).message });
+      faults.push({ key: '.file', ...faultOf(error) });
     }
   }
   return faults;
 }
 
 function userFaults(user: AdminUserConfig): AdminFault[] {
-  const { passwordHash, file } = user;
+  const { name, passwordHash, file } = user;
   if ((passwordHash === undefined) === (file === undefined)) {
     return [{ key: '', message: 'needs either passwordHash or file' }];
   }
@@ -99,18 +96,20 @@ function userFaults(user: AdminUserConfig): AdminFault[] {
   try {
     if (userOf(userHash(user)) !== null) return [];
   } catch (error) {
-    return [{ key, message: (error as Error).message }];
+    return [{ key, ...faultOf(error) }];
   }
+  const word = /^[\w.@-]+$/.test(name) ? name : `'${name}'`;
   // Never quote the value: it may be the password itself.
-  return [{ key, message: 'is not a password hash; create one with godwit passwd' }];
+  return [
+    { key, message: `is not a password hash; use the line that "godwit passwd - ${word}" prints` },
+  ];
 }
 
 /** Returns an admin user's password hash. @throws Error if its file is unusable */
 export function userHash({ name, passwordHash, file = '' }: AdminUserConfig): string {
-  if (passwordHash !== undefined) return passwordHash;
-  const text = textOf(file).trim();
+  const text = passwordHash ?? textOf(file).trim();
   // Also accept `name:hash`, as `godwit passwd - name` prints it.
-  return text.startsWith(`${name}:`) ? text.slice(name.length + 1) : text;
+  return text.startsWith(`${name}:`) ? text.slice(name.length + 1).trim() : text;
 }
 
 /**
@@ -126,12 +125,4 @@ export function tokenHash({ sha256, file = '' }: AdminTokenConfig): string {
     );
   }
   return createHash('sha256').update(text).digest('hex');
-}
-
-function textOf(file: string): string {
-  try {
-    return readTextFile(file);
-  } catch (error) {
-    throw new Error(`is ${JSON.stringify(file)}, which ${whyUnreadable(error)}`);
-  }
 }

@@ -17,8 +17,9 @@ export async function flowIssues(
       message: 'flows need storage.dataDir, where their messages wait',
     });
   }
-  return faults.map(({ path, message, offset }) => ({
+  return faults.map(({ path, message, offset, systemCode }) => ({
     place: placeOf(path, offset),
     message: `${path.join('.')}: ${message}`,
+    ...(systemCode && { systemCode }),
   }));
 }

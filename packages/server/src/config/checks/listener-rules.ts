@@ -4,6 +4,7 @@
  */
 
 import { mountPointFault } from '@godwit/broker';
+import { type Fault, faultOf } from '../config-error.ts';
 import { credentialsOf, FileError } from '../files/tls-files.ts';
 import { isNetwork } from '../is-network.ts';
 import {
@@ -14,7 +15,7 @@ import {
 } from '../sections/listener-keys.ts';
 
 /** An error in one key of a listener. An empty key means the whole listener. */
-export interface ListenerFault {
+export interface ListenerFault extends Fault {
   readonly key: string;
   /** The rest of a sentence that begins with the key's path. */
   readonly message: string;
@@ -90,7 +91,8 @@ function fileFaults(listener: ListenerConfig): ListenerFault[] {
     credentialsOf(listener);
     return [];
   } catch (error) {
-    if (error instanceof FileError) return [{ key: error.key, message: error.fault }];
+    if (error instanceof FileError)
+      return [{ ...faultOf(error), key: error.key, message: error.fault }];
     throw error;
   }
 }

@@ -7,9 +7,10 @@ import { systemClock } from '@godwit/runtime';
 import { checkPayload } from '../../json-schema/check-payload.ts';
 import { compileSchema, type Validator } from '../../json-schema/compile-schema.ts';
 import type { SchemaConfig } from '../config.ts';
+import { type Fault, faultOf } from '../config-error.ts';
 import { textOf } from '../files/security-files.ts';
 
-interface SchemaFault {
+interface SchemaFault extends Fault {
   readonly path: readonly string[];
   /** Meant to follow the path. */
   readonly message: string;
@@ -62,7 +63,9 @@ export async function schemaFaults(
       add('schema', readsFiles ? 'is missing; give it or file' : 'is missing');
     } else if (readsFiles || file === undefined) {
       const key = file === undefined ? 'schema' : 'file';
-      await payloadCheck(table).catch(({ message }: Error) => add(key, message));
+      await payloadCheck(table).catch(error =>
+        faults.push({ path: ['schemas', `${at}`, key], ...faultOf(error) }),
+      );
     }
   }
   return faults;

@@ -5,7 +5,7 @@
 
 import { nameAttribute } from '@godwit/auth';
 import type { AuthenticatorConfig, AuthenticatorType, Config } from '../config.ts';
-import { ConfigError, type ConfigIssue } from '../config-error.ts';
+import { ConfigError, type ConfigIssue, faultOf } from '../config-error.ts';
 import { authoritiesOf, checkJwtKey, readAcl, readUsers, textOf } from '../files/security-files.ts';
 import type { Layers } from '../layers.ts';
 import { hasOwnAccess } from '../live-keys.ts';
@@ -212,7 +212,6 @@ function fileIssues(path: readonly string[], layers: Layers, read: () => unknown
     return [];
   } catch (error) {
     if (error instanceof ConfigError) return [...error.issues];
-    const { message } = error as Error;
-    return [{ place: layers.placeOf(path), message: `${path.join('.')} ${message}` }];
+    return [layers.issueAt(path, faultOf(error))];
   }
 }

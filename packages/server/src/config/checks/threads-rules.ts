@@ -1,7 +1,7 @@
 /** The rules for `[threads]` that the schema cannot express, and the limits that homes divide. */
 import type { Limits } from '@godwit/broker';
 import type { Config, ListenerConfig } from '../config.ts';
-import type { ConfigIssue } from '../config-error.ts';
+import { type ConfigIssue, faultOf } from '../config-error.ts';
 import { routingIssues } from './routing-rules.ts';
 
 /** The limits that count across sessions. Each home enforces an equal part. */
@@ -76,7 +76,7 @@ export function threadsIssues(config: Config, place: string): ConfigIssue[] {
     divided('storage', config.storage, ['bytesMax', 'cacheBytesMax'], homes);
     for (const listener of config.listeners) dividedListener(listener, homes);
   } catch (error) {
-    return [{ place, message: (error as Error).message }];
+    return [{ place, ...faultOf(error) }];
   }
   return routingIssues(config);
 }

@@ -2,6 +2,7 @@
 import { createPrivateKey, X509Certificate } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { type ClusterConfig, pemFiles } from '../cluster-config.ts';
+import { FileError } from './tls-files.ts';
 
 export interface NodeCertificates {
   /** The texts of the three PEM files. */
@@ -15,19 +16,19 @@ export interface NodeCertificates {
 
 /**
  * @returns null for a node without TLS
- * @throws Error that names the key and the file
+ * @throws FileError that names the key and the file
  */
 export function readNodeCertificates(config: ClusterConfig): NodeCertificates | null {
   const files = pemFiles(config);
   if (files === undefined) return null;
-  const unusable = (name: keyof typeof files, why: string): Error =>
-    new Error(`cluster.${name} is ${JSON.stringify(files[name])}, which ${why}`);
+  const unusable = (name: keyof typeof files, why: string, options?: ErrorOptions): Error =>
+    new FileError(`cluster.${name}`, `is ${JSON.stringify(files[name])}, which ${why}`, options);
   const read = <T>(name: keyof typeof files, parse: (text: string) => T): [string, T] => {
     try {
       const text = readFileSync(files[name], 'utf8').replace(/^\uFEFF/, '');
       return [text, parse(text)];
     } catch (error) {
-      throw unusable(name, `cannot be read: ${(error as Error).message}`);
+      throw unusable(name, `cannot be read: ${(error as Error).message}`, { cause: error });
     }
   };
   const [ca, authorities] = read('ca', certificatesIn);

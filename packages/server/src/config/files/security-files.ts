@@ -53,7 +53,7 @@ export function textOf(file: string): string {
   try {
     return readTextFile(file);
   } catch (error) {
-    throw new Error(`is ${JSON.stringify(file)}, which ${whyUnreadable(error)}`);
+    throw new Error(`is ${JSON.stringify(file)}, which ${whyUnreadable(error)}`, { cause: error });
   }
 }
 

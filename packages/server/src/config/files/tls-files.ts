@@ -12,13 +12,13 @@ const fileBytesMax = 64 * 1024 * 1024;
 
 /** A file, or a list of names, cannot be used. */
 export class FileError extends Error {
-  /** Path of the configuration's key below the listener, as `cert`, `moreCertificates.0.key`. */
+  /** Path of the configuration's key: `cluster.ca`, or below a listener `cert`, `crl.0`. */
   readonly key: string;
   /** The file and its fault, worded to follow the key's name. */
   readonly fault: string;
 
-  constructor(key: string, fault: string) {
-    super(`${key} ${fault}`);
+  constructor(key: string, fault: string, options?: ErrorOptions) {
+    super(`${key} ${fault}`, options);
     this.name = 'FileError';
     this.key = key;
     this.fault = fault;
@@ -58,12 +58,12 @@ export function tlsFilesOf(listener: ListenerConfig): readonly string[] {
 
 /** OpenSSL looks up a folder's certificates by hashed names, so other files are not trusted. */
 function certificatesIn(folder: string): string[] {
-  let why = 'has no certificates with hashed names; run `openssl rehash` on it';
-  let names: string[] = [];
+  const why = 'has no certificates with hashed names; run `openssl rehash` on it';
+  let names: string[];
   try {
     names = readdirSync(folder).filter(name => /^[\da-f]{8}\.\d+$/.test(name));
   } catch (error) {
-    why = whyUnreadable(error);
+    throw unreadable('caFolder', folder, error);
   }
   if (names.length === 0) throw new FileError('caFolder', `is ${shown(folder)}, which ${why}`);
   return names.map(name => certificateText(join(folder, name), 'caFolder'));
@@ -140,10 +140,13 @@ function bytesOf(file: string, key: string): Buffer {
     const bytes = readFileSync(file);
     if (bytes.length <= fileBytesMax) return bytes;
   } catch (error) {
-    const why = whyUnreadable(error);
-    throw new FileError(key, `is ${shown(file)}, which ${why}`);
+    throw unreadable(key, file, error);
   }
   throw new FileError(key, `is ${shown(file)}, which has more than ${fileBytesMax} bytes`);
+}
+
+function unreadable(key: string, file: string, cause: unknown): FileError {
+  return new FileError(key, `is ${shown(file)}, which ${whyUnreadable(cause)}`, { cause });
 }
 
 function shown(file: string): string {

@@ -49,8 +49,8 @@ export interface AdminUserConfig {
 const userKeys: Keys<AdminUserConfig> = {
   name: { type: text(253), isRequired: true, help: 'The sign-in name; appears in the log.' },
   passwordHash: {
-    type: { ...text(253), isSecret: true },
-    help: 'The hash from `godwit passwd`, without the name and colon.',
+    type: { ...text(512), isSecret: true },
+    help: 'The line that `godwit passwd - NAME` prints, or only its hash.',
   },
   file: { type: path, help: 'File that this hash is in.' },
   scopes: { type: list(oneOf(adminScopes), 1, 4), isRequired: true, help: 'What the user may do.' },
