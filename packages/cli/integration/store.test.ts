@@ -34,7 +34,7 @@ suite('godwit store', { timeout }, () => {
     await server.close();
   });
 
-  test('inspect says what is there', async () => {
+  test('inspect counts the stored sessions and messages', async () => {
     const { code, stdout, stderr } = await store('inspect', data, '--top', '1');
     deepEqual([code, stderr], [0, '']);
     match(
@@ -78,7 +78,7 @@ suite('godwit store', { timeout }, () => {
     await writeFile(file, lines.join('\n'));
     const refused = await store('import', data, file);
     equal(refused.code, 1);
-    match(refused.stderr, /data is not empty/);
+    match(refused.stderr, /data is not empty.*--replace, which deletes its data/);
     const wrong = await store('import', data, file, '--replace');
     deepEqual(
       [wrong.code, wrong.stderr],
@@ -91,6 +91,17 @@ suite('godwit store', { timeout }, () => {
       [],
     );
   });
+
+  for (const action of ['backup', 'repair']) {
+    test(`${action} into a used folder advises a new one, and restore advises --replace`, async () => {
+      const [used, fresh] = [join(folder, `${action}-1`), join(folder, `${action}-2`)];
+      equal((await store(action, data, used)).code, 0);
+      match((await store(action, data, used)).stderr, /is not empty; choose a new folder\n$/);
+      equal((await store(action, data, fresh)).code, 0);
+      const [advised] = /--\w+/.exec((await store('restore', used, fresh)).stderr)!;
+      equal((await store('restore', used, fresh, advised)).code, 0);
+    });
+  }
 
   test('verify finds a byte that has changed, and compact makes files small', async t => {
     const fixture = new Fixture(t);
@@ -118,7 +129,7 @@ suite('godwit store', { timeout }, () => {
     equal(json.problems[0].file, name);
   });
 
-  test('a folder without data is none', async () => {
+  test('a folder without data is refused as a data directory', async () => {
     const { code, stderr } = await store('verify', join(folder, 'nothing'));
     deepEqual(
       [code, stderr],

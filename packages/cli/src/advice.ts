@@ -69,7 +69,9 @@ export function adviceFor(error: MqttError, { flags, values }: Invocation): stri
     case ReasonCode.unsupportedProtocolVersion:
       return older;
     case ReasonCode.sessionTakenOver:
-      return 'another client has the same identifier; choose your own with -i';
+      return flags.includes('--id')
+        ? 'another client has the same identifier; choose your own with -i'
+        : 'another client has the same identifier';
     case ReasonCode.clientIdentifierNotValid:
       return flags.includes('--id') ? 'choose another identifier with -i' : undefined;
     case ReasonCode.topicNameInvalid:

@@ -4,7 +4,8 @@ import type { LoadedConfig, Server } from '@godwit/server';
 import { startHeartbeat } from './heartbeat.ts';
 
 const firstUserHint =
-  'nobody can connect yet. To add the first user, run "godwit passwd -c /etc/godwit/users NAME" ' +
+  'nobody can connect yet. To add the first user, run "godwit passwd /etc/godwit/users NAME" ' +
+  '(with -c only if that file does not exist yet), keep /etc/godwit in a volume, ' +
   'and restart with GODWIT__AUTHENTICATORS__0__TYPE=password and ' +
   'GODWIT__AUTHENTICATORS__0__FILE=/etc/godwit/users (with Helm, see "helm get notes RELEASE")';
 

@@ -1,5 +1,6 @@
 /** Converts an error to a one-line message with the user's next step, and an exit code. */
 import { MqttError } from '@godwit/client';
+import { ReasonCode } from '@godwit/protocol';
 import { processUser } from '@godwit/runtime/text-file';
 import type { Command } from 'commander';
 import { adviceFor, explainCause, type Invocation } from './advice.ts';
@@ -10,9 +11,6 @@ export interface Failure {
   readonly exitCode: number;
 }
 
-/** The client library's advice names its own options. */
-const libraryAdvice = /: for MQTT 3\.1\.1, set protocolVersion: 4/;
-
 export function invocationOf(parser: Command): Invocation {
   return { flags: parser.options.flatMap(({ long }) => long ?? []), values: parser.opts() };
 }
@@ -20,17 +18,31 @@ export function invocationOf(parser: Command): Invocation {
 /** A reason code of the server is the exit code; every other failure is 1. */
 export function failureOf(error: unknown, invocation?: Invocation): Failure {
   if (!(error instanceof MqttError)) return { message: ownText(error), exitCode: ExitCode.failure };
-  const { reasonCode, reasonString, cause } = error;
-  // The message of a refused subscription has the server's reason already.
-  const isSaid = reasonString === undefined || error.code === 'subscribe-refused';
-  const said = isSaid ? '' : `; it says ${JSON.stringify(reasonString)}`;
+  const { reasonCode, cause } = error;
   const explained = explainCause(cause);
-  const why = cause ? `: ${explained ?? text(cause)}` : '';
   const advice = explained === undefined && invocation && adviceFor(error, invocation);
   return {
-    message: `${error.message.replace(libraryAdvice, '')}${why}${said}${advice ? `; ${advice}` : ''}`,
+    message: `${mqttText(error, explained)}${advice ? `; ${advice}` : ''}`,
     exitCode: reasonCode !== undefined && reasonCode >= 0x80 ? reasonCode : ExitCode.failure,
   };
+}
+
+/** The message of {@link failureOf}, for a command that has no connection options to advise. */
+export function failureText(error: unknown): string {
+  return error instanceof MqttError ? mqttText(error) : ownText(error);
+}
+
+/** @param explained replaces the message of the error's cause */
+function mqttText(error: MqttError, explained?: string): string {
+  const { code, reasonCode, reasonString, cause } = error;
+  // The only detail of these errors is advice about the library's `protocolVersion`.
+  const hasLibraryAdvice =
+    code === 'connection-lost' || reasonCode === ReasonCode.unsupportedProtocolVersion;
+  const { message } = hasLibraryAdvice ? new MqttError(code, undefined, { reasonCode }) : error;
+  // The message of a refused subscription has the server's reason already.
+  const isSaid = reasonString === undefined || code === 'subscribe-refused';
+  const said = isSaid ? '' : `; it says ${JSON.stringify(reasonString)}`;
+  return `${message}${cause ? `: ${explained ?? text(cause)}` : ''}${said}`;
 }
 
 function ownText(error: unknown): string {

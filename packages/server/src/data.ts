@@ -1,5 +1,6 @@
 export { backupStore, restoreStore } from './data/backup.ts';
 export { hasManifest } from './data/backup-manifest.ts';
+export { NotEmptyError } from './data/data-folder.ts';
 export { repairStore } from './data/repair.ts';
 export {
   compactStore,
@@ -16,4 +17,5 @@ export {
   migrateMosquitto,
 } from './mosquitto/migrate-mosquitto.ts';
 export { mapMosquittoConf } from './mosquitto/mosquitto-conf.ts';
+export { MosquittoDbError } from './mosquitto/mosquitto-db.ts';
 export { readMosquittoConf } from './mosquitto/read-conf.ts';

@@ -28,7 +28,7 @@ export function unfinishedError(path: string): EngineError {
   return new EngineError(
     'corrupt',
     `a restore or import into ${path} has not finished; run that "godwit store" command again, ` +
-      'with --replace if it has that option',
+      'with --replace if it was "godwit store restore" or "godwit store import"',
   );
 }
 

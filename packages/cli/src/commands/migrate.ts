@@ -12,6 +12,7 @@ import { loadAsUser, serviceDataDir } from '../service-user/check-as-user.ts';
 import { handOverData, writeForBroker } from '../service-user/ownership.ts';
 import { serviceUserOf } from '../service-user/service-user.ts';
 import { hasOwnSettings } from '../setup/config-file.ts';
+import { offerReplace } from '../store/offer-replace.ts';
 import { whenStopped } from '../store/when-stopped.ts';
 import { UsageError } from '../usage-error.ts';
 
@@ -48,7 +49,7 @@ export function migrateCommand(): CliCommand {
     .option('-v, --verbose', 'list every item that is not migrated')
     .option('--json', 'print JSON')
     .action(values => {
-      run = () => migrate(values);
+      run = () => migrate(values).catch(offerReplace);
     });
   return { parser, run: () => whenStopped(run()) };
 }
@@ -59,8 +60,9 @@ async function migrate(values: Values): Promise<number> {
   if (db === undefined && !hasConfig) {
     throw new UsageError('there is nothing to take over; expected --db, --conf, --passwd or --acl');
   }
+  const replacing = `--replace, which may also delete the data in ${dataDir}`;
   if (hasConfig && !replace && hasOwnSettings(config)) {
-    throw new UsageError(`${config} is there already; expected a new file, or --replace`);
+    throw new UsageError(`${config} is there already; expected a new file, or ${replacing}`);
   }
   const mapped = mapMosquittoConf(
     conf === undefined ? [] : await readMosquittoConf(conf),
@@ -80,7 +82,7 @@ async function migrate(values: Values): Promise<number> {
     dynsecFile: dynsec,
   } = mapped;
   const taken = secrets.find(({ path }) => !replace && existsSync(path));
-  if (taken) throw new UsageError(`${taken.path} is there already; move it, or use --replace`);
+  if (taken) throw new UsageError(`${taken.path} is there already; move it, or use ${replacing}`);
   const report = (db ?? dynsec) === undefined ? null : await migrateData(dynsec, values);
   if (hasConfig) writeForBroker(config, mapped.toml);
   for (const { path, text } of secrets) {

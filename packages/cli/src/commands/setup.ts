@@ -10,7 +10,7 @@ import { integer } from '../arguments/numbers.ts';
 import type { CliCommand } from '../cli-command.ts';
 import { say } from '../ctl/ctl-command.ts';
 import { ExitCode } from '../exit-code.ts';
-import { failureOf } from '../failure.ts';
+import { failureText } from '../failure.ts';
 import { shellWord } from '../run-program.ts';
 import { loadAsUser } from '../service-user/check-as-user.ts';
 import { handOverData, writeForBroker } from '../service-user/ownership.ts';
@@ -95,7 +95,7 @@ async function setup(flags: SetupFlags): Promise<number> {
   } catch (cause) {
     const faults = rollback.run().map(fault => `could not undo a step: ${fault}`);
     const end = faults.length > 0 ? faults : ['setup has undone its changes'];
-    throw new Error([failureOf(cause).message, ...end].join('\n'), { cause });
+    throw new Error([failureText(cause), ...end].join('\n'), { cause });
   }
   return ExitCode.success;
 }

@@ -20,6 +20,7 @@ import { ExitCode } from '../exit-code.ts';
 import { linesOf } from '../lines.ts';
 import { withProgress } from '../progress.ts';
 import { handOverData } from '../service-user/ownership.ts';
+import { offerReplace } from '../store/offer-replace.ts';
 import { damageText, storeText } from '../store/store-text.ts';
 import { TextFile } from '../store/text-file.ts';
 import { whenStopped } from '../store/when-stopped.ts';
@@ -75,7 +76,7 @@ export function storeCommand(): CliCommand {
     .argument('[file]', 'read this instead of standard input')
     .option('--replace', 'remove what the folder holds')
     .action((folder, file, values) => {
-      run = () => importFrom(folder, file, values);
+      run = () => importFrom(folder, file, values).catch(offerReplace);
     });
   action('backup', 'Copies it consistently, even while the broker runs.')
     .argument('<backup>', 'a new folder')
@@ -87,7 +88,7 @@ export function storeCommand(): CliCommand {
     .argument('<backup>', 'the folder that backup made')
     .option('--replace', 'remove what the folder holds')
     .action((folder, source, values) => {
-      run = () => restore(folder, source, values);
+      run = () => restore(folder, source, values).catch(offerReplace);
     });
   action('repair', 'Saves everything readable into a new folder; ends with 1 if anything is lost.')
     .argument('<repaired>', 'a new folder')

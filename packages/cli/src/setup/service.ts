@@ -91,7 +91,7 @@ export function startService(rollback: Rollback): void {
     const args = ['--unit', unit, '--lines', '10', '--output', 'cat', '--no-pager'];
     const { stdout } = spawnSync('journalctl', args, { encoding: 'utf8' });
     const hint = succeeds('is-active', 'mosquitto.service')
-      ? '\nMosquitto is running. Take it over with --mosquitto, or run "systemctl disable --now mosquitto".'
+      ? '\nMosquitto is running. Take it over with "godwit setup --mosquitto", or run "systemctl disable --now mosquitto".'
       : '';
     const log = stdout?.trim() || (cause as Error).message;
     throw new Error(`the service did not start:\n${log}${hint}`, { cause });

@@ -5,7 +5,12 @@
 import { existsSync, readdirSync, readFileSync, rmSync, statSync } from 'node:fs';
 import { basename, isAbsolute, join, resolve } from 'node:path';
 import { whyUnreadable } from '@godwit/runtime/text-file';
-import { mapMosquittoConf, migrateMosquitto, readMosquittoConf } from '@godwit/server/data';
+import {
+  MosquittoDbError,
+  mapMosquittoConf,
+  migrateMosquitto,
+  readMosquittoConf,
+} from '@godwit/server/data';
 import { say } from '../ctl/ctl-command.ts';
 import { holdsData, reportText } from '../migration.ts';
 import { withProgress } from '../progress.ts';
@@ -121,7 +126,7 @@ async function takeData(
   }
   const migrating = migrateMosquitto({ db, dynsec, dataDir, replace: true });
   const report = await withProgress(`reading ${db ?? dynsec}`, migrating).catch((error: Error) => {
-    if (!error.message.startsWith(`${db}, byte `)) throw error;
+    if (!(error.cause instanceof MosquittoDbError)) throw error;
     throw new UsageError(
       `${error.message}; restore that file from a backup, or move it away to take over only settings and users`,
     );

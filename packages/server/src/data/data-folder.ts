@@ -42,6 +42,9 @@ const superblock = 'godwit.json';
 const dataFile = /^(godwit\.json|(accept|state|flows|(flow|dead)-\w+)-\d+\.log)$/;
 const lockFile = /^lock(\.holder|-journal)?$/;
 
+/** The folder to fill has files, and replacing them was not allowed. */
+export class NotEmptyError extends Error {}
+
 /** Opens the data directory at `path`. Rejects if it holds no server data. */
 export async function openDisk(path: string): Promise<NodeDisk> {
   await readDisk(path);
@@ -94,7 +97,7 @@ export async function fillFolder(
       name => name !== stagingName && name !== UNFINISHED_MARKER,
     );
     if (found.length > 0 && !replace) {
-      throw new Error(`${path} is not empty; choose a new folder, or use --replace`);
+      throw new NotEmptyError(`${path} is not empty; choose a new folder`);
     }
     const wasUnfinished = isUnfinished(path);
     await writeFile(join(path, UNFINISHED_MARKER), '', { mode: 0o600 });
