@@ -1,1 +1,1 @@
-export { checkArguments, main } from './main.ts';
+export { checkArguments, commands, main } from './main.ts';

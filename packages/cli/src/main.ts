@@ -8,7 +8,8 @@ interface Entry {
   load(): Promise<CliCommand>;
 }
 
-const commands: Readonly<Record<string, Entry>> = {
+/** The subcommands by name. */
+export const commands: Readonly<Record<string, Entry>> = {
   serve: {
     summary: 'run a broker',
     load: async () => (await import('./commands/serve.ts')).serveCommand(),

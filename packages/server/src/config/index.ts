@@ -1,5 +1,7 @@
 export { configJsonSchema, configToml, referenceToml } from './config-toml.ts';
 export { shownChanges } from './config-values.ts';
+export { environmentPath } from './environment.ts';
 export { configuredCertificates } from './files/certificate-dates.ts';
+export { nodeAt } from './schema-node.ts';
 export { parseSettings, type SettingInFile, settingsToml } from './settings-file.ts';
 export { hidden, shownConfig } from './shown-config.ts';
