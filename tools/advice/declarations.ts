@@ -2,7 +2,7 @@
 import { type Node, parseSync, visitorKeys } from 'oxc-parser';
 
 /** Stands for an expression within a text. */
-export const unknown = '…';
+const unknown = '…';
 
 /** A string, a template, a sum of those, or a piece of JSX text. */
 export interface Text {
