@@ -26,8 +26,6 @@ const printedBy: readonly (readonly [RegExp, ...commands: string[]])[] = [
   [/user-commands.ts --enable/, 'ctl change-user'],
   [/client-certificate.ts --(tls-name|agree-tos)/, 'cluster join'],
   [/machine-place.ts --data-dir/, 'cluster init', 'cluster join'],
-  // These are wrong for a `cluster init` that joins again, and for `cluster recover`.
-  [/enrol-machine.ts --overwrite|enrol.ts --(data-dir|address)/, 'cluster join'],
 ];
 
 const root = join(import.meta.dirname, '../..');

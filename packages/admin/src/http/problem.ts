@@ -26,6 +26,8 @@ export interface FieldIssue {
   readonly offset?: number;
   /** The stored setting that has the field, as `flows/lake`. */
   readonly setting?: string;
+  /** For a rule of a rule set: its number, counted from 1, and its error without the path. */
+  readonly rule?: { readonly number: number; readonly error: string };
 }
 
 /** Thrown by a route; becomes the answer. */

@@ -103,7 +103,8 @@ export function aclRule(value: unknown, place: string | RulePlace): AclRule {
   const topics = texts(value, 'topics');
   const bad = topics.find(topic => !isTopicFilter(placeholders(topic, 'x')));
   if (bad !== undefined) {
-    throw new AclRuleError('topics', `has ${JSON.stringify(bad)}; expected topic filters`);
+    const expected = 'topic filters, in which + and # each fill a level, and # comes last';
+    throw new AclRuleError('topics', `has ${JSON.stringify(bad)}; expected ${expected}`);
   }
   const subject = subjectOf(value);
   return {

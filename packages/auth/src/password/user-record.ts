@@ -96,7 +96,8 @@ export function changedUser(name: string, old: UserRecord | null, change: UserCh
     ...(clientId && { clientId }),
     ...(disabled && { disabled }),
   });
-  if (user === null) throw new UserFieldError('hash', 'expected one as password files have it');
+  if (user === null)
+    throw new UserFieldError('hash', 'expected what "godwit passwd - NAME" prints after "NAME:"');
   return user;
 }
 

@@ -212,7 +212,7 @@ function join(
     const isForeign = hasOwnSettings(configFile) && place.config?.cluster === undefined;
     if (isForeign && !flags.overwrite && !flags.keepConfig) {
       throw new UsageError(
-        `${configFile} has settings; --overwrite replaces them and keeps a copy`,
+        `${configFile} has settings; "godwit cluster join TOKEN --overwrite" replaces them and keeps a copy`,
       );
     }
     const known = joined?.members.machines.map(({ link }) => addressOf(link, Port.members)) ?? [];

@@ -13,7 +13,6 @@ import type { FrontEnd } from '../listeners/front-end.ts';
 import type { Log } from '../log/log.ts';
 import { isLoopback } from '../loopback.ts';
 import type { FileWatch } from '../reload/file-watch.ts';
-import { inRuleSet } from './rule-place.ts';
 import type { Security } from './security.ts';
 import { accessHooks, attributeHook, serverHooks } from './server-hooks.ts';
 
@@ -70,7 +69,7 @@ export class AccessControl {
     const touched = new RuleIndex();
     for (const [name, rules] of changes) {
       touched.set(name, [...this.#ruleSets.rulesOf(name), ...rules]);
-      this.#ruleSets.set(name, inRuleSet(name, rules));
+      this.#ruleSets.set(name, rules);
     }
     const security = this.#security;
     if (security === null) return;
@@ -197,8 +196,7 @@ export class AccessControl {
     const names = new Set([...(this.#ruleSets?.names() ?? []), ...changes.keys()]);
     for (const [at, name] of [...names].entries()) {
       if ((at + 1) % ruleSetsAtOnce === 0) await new Promise<void>(next => systemClock.defer(next));
-      const changed = changes.get(name);
-      copy.set(name, changed ? inRuleSet(name, changed) : this.#ruleSets!.rulesOf(name));
+      copy.set(name, changes.get(name) ?? this.#ruleSets!.rulesOf(name));
     }
     return copy;
   }

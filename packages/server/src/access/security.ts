@@ -33,7 +33,7 @@ import type {
   Config,
   ListenerConfig,
 } from '../config/config.ts';
-import { doubtsAbout, readAcl } from '../config/files/security-files.ts';
+import { doubtsAbout, readAcl, UnusableFileError } from '../config/files/security-files.ts';
 import { type Access, hasOwnAccess } from '../config/live-keys.ts';
 import { isLocalClient } from '../loopback.ts';
 import { digestOfFiles } from '../reload/file-watch.ts';
@@ -386,8 +386,7 @@ export class Security {
         await read();
       } catch (error) {
         const message = error instanceof Error ? error.message : String(error);
-        // The error of an unreadable file is written to follow the name of a configuration key.
-        faults.push(message.startsWith('is "') ? `the file ${message}` : message);
+        faults.push(error instanceof UnusableFileError ? `the file ${message}` : message);
       }
     };
     for (const old of this.#opened) {

@@ -121,7 +121,8 @@ function configurationOf(server: Administered): Configuration {
           return report;
         } catch (error) {
           if (!(error instanceof ConfigError)) throw error;
-          return { issues: error.issues, changes: [] };
+          const issues = error.issues.map(({ place, message }) => ({ place, message }));
+          return { issues, changes: [] };
         }
       },
     },

@@ -20,7 +20,7 @@ export function configValues({ config, places }: InUse): readonly ConfigValue[] 
     return {
       key,
       value,
-      source: places.get(key) ?? null,
+      source: sourceOf(places.get(key)),
       isLive: isLiveKey(key),
       description,
     };
@@ -48,4 +48,9 @@ export async function checkAgain(inUse: Config, { again }: LoadedConfig): Promis
     if (!(error instanceof ConfigError)) throw error;
     return { issues: error.issues.map(({ place, message }) => ({ place, message })), changes: [] };
   }
+}
+
+/** Strips the value from a `--set` option, because it may be a secret. */
+function sourceOf(place: string | undefined): string | null {
+  return place?.replace(/^(--set [^=]+)=.*$/s, '$1') ?? null;
 }

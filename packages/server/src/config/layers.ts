@@ -14,8 +14,6 @@ type Table = Record<string, unknown>;
 interface Origin {
   /** The origin as an error shows it. */
   readonly place: string;
-  /** Replaces a `place` that has the value, which may be a secret, outside errors. */
-  readonly source?: string | undefined;
   /** The line in the file, counted from 1. */
   readonly line?: number;
 }
@@ -56,7 +54,7 @@ export class Layers {
   }
 
   /** Sets one value, creating missing parent tables and list items. */
-  set(path: Path, value: unknown, place: string, source?: string): void {
+  set(path: Path, value: unknown, place: string): void {
     let parent: unknown = this.value;
     for (const [index, step] of path.entries()) {
       if (typeof parent !== 'object' || parent === null) return;
@@ -73,16 +71,13 @@ export class Layers {
       }
       parent = table[step];
     }
-    this.#origins.set(pathKey(path), { place, source });
+    this.#origins.set(pathKey(path), { place });
   }
 
   /** Where each value came from, by its key, as `limits.inflightMax`. */
   places(): ReadonlyMap<string, string> {
     return new Map(
-      Array.from(this.#origins, ([key, { place, source }]) => [
-        key.replaceAll('\0', '.'),
-        source ?? place,
-      ]),
+      Array.from(this.#origins, ([key, { place }]) => [key.replaceAll('\0', '.'), place]),
     );
   }
 

@@ -82,20 +82,14 @@ function addAssignment(layers: Layers, assignment: string): void {
   if (nodeAt(path) === undefined) {
     layers.issues.push({ place, message: unknownKey(path) });
   } else {
-    addText(
-      layers,
-      path,
-      text,
-      `--set ${name}=${shownValue(text, path.join('.'))}`,
-      `--set ${name}`,
-    );
+    addText(layers, path, text, `--set ${name}=${shownValue(text, path.join('.'))}`);
   }
 }
 
-function addText(layers: Layers, path: Path, text: string, place: string, source?: string): void {
+function addText(layers: Layers, path: Path, text: string, place: string): void {
   const node = nodeAt(path)!;
   if (node.type === 'object' || node.type === 'array') {
     const message = `${path.join('.')} is a table or a list; set its keys one by one`;
     layers.issues.push({ place, message });
-  } else layers.set(path, valueOfText(node, text), place, source);
+  } else layers.set(path, valueOfText(node, text), place);
 }

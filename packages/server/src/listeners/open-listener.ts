@@ -45,7 +45,7 @@ export async function openListener(
     },
     onHandshakeError(error, remoteAddress) {
       metrics.handshakesFailed += 1;
-      const advice = originAdvice(error.message);
+      const advice = originAdvice(error);
       onHandshakeError?.(advice ? new Error(`${error.message}; ${advice}`) : error, remoteAddress);
       const fields = { type, remoteAddress, error: error.message };
       if (advice === undefined) log.debug('handshake failed', fields);

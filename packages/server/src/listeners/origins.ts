@@ -29,7 +29,7 @@ export function allowsOrigin(
  * What the operator can set, if a handshake failed for its origin. Paho and some other libraries
  * send the address that they connect to as their origin, which looks just like DNS rebinding.
  */
-export function originAdvice(failure: string): string | undefined {
-  if (!/^a page of .* may not connect$/.test(failure)) return undefined;
+export function originAdvice(error: NodeJS.ErrnoException): string | undefined {
+  if (error.code !== 'origin-refused') return undefined;
   return "if that is your page or this broker's address, add it to the listener's origins";
 }

@@ -140,12 +140,18 @@ function parseRuleSet(name: string, document: SettingDocument): readonly AclRule
     throw invalid([...issues, { field: 'rules', message: 'rules: expected a list of rules' }]);
   }
   const parsed = rules.flatMap((rule, at) => {
+    const ruleNumber = at + 1;
+    const place = `rule set ${name}, rule ${ruleNumber}`;
     try {
-      return [aclRule(rule, `rule set ${name}, rule ${at + 1}`)];
+      return [aclRule(rule, { place, source: 'rule-set', ruleSet: name, ruleNumber })];
     } catch (error) {
       if (!(error instanceof AclRuleError)) throw error;
       const field = `rules.${at}${error.key && `.${error.key}`}`;
-      issues.push({ field, message: `rules.${at}: ${error.message}` });
+      issues.push({
+        field,
+        message: `rules.${at}: ${error.message}`,
+        rule: { number: ruleNumber, error: error.message },
+      });
       return [];
     }
   });

@@ -147,12 +147,14 @@ test('invalid input names its field, and changes nothing', async () => {
       /"all"/,
     ],
     ['POST', '/users', { ...user, attributes: { site: 1 } }, 'attributes.site', /expected string/],
-    ['POST', '/users/import', [{ name: 'u', hash: 'plain' }], '0.hash', /password files/],
+    ['POST', '/users/import', [{ name: 'u', hash: 'plain' }], '0.hash', /godwit passwd - NAME/],
   ] as const) {
     const [status, { issues, detail }] = await homes.call(method, path, body);
     deepEqual([status, issues?.[0].field], [400, field], detail);
     match(detail, message);
   }
+  const [, { issues }] = await homes.call('PUT', '/rule-sets/x', { rules: [{ topics: 'a' }] });
+  deepEqual(issues[0].rule, { number: 1, error: 'expected either allow or deny' });
   deepEqual([(await homes.get('/settings')).items, (await homes.get('/users')).items], [[], []]);
 });
 

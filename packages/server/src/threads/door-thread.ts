@@ -30,6 +30,7 @@ export interface DoorListener {
 export interface DoorFailure {
   readonly listenerId: number;
   readonly message: string;
+  readonly code: string | undefined;
   /** Absent if no connection could be accepted. */
   readonly remoteAddress: string | undefined;
 }
@@ -107,9 +108,14 @@ export class DoorThread {
     this.#listeners.delete(id);
   }
 
-  #note(listenerId: number, error: Error & { reason?: string }, remoteAddress?: string): void {
+  #note(
+    listenerId: number,
+    error: Error & { reason?: string; code?: string },
+    remoteAddress?: string,
+  ): void {
     if (this.#failures.length < failuresMax) {
-      this.#failures.push({ listenerId, message: error.reason ?? error.message, remoteAddress });
+      const message = error.reason ?? error.message;
+      this.#failures.push({ listenerId, message, code: error.code, remoteAddress });
     } else this.#counts[remoteAddress === undefined ? 'acceptErrors' : 'handshakesFailed'] += 1;
   }
 

@@ -139,10 +139,11 @@ export class DoorThreads {
       log: logSink(this.#parts.front.log, { door }),
       report: (failures, counts) => {
         this.#parts.addCounts(counts);
-        for (const { listenerId, message, remoteAddress } of failures) {
+        for (const { listenerId, message, code, remoteAddress } of failures) {
+          const error = Object.assign(new Error(message), { code });
           const options = this.#listeners.get(listenerId)?.options;
-          if (remoteAddress === undefined) options?.onAcceptError(new Error(message));
-          else options?.onHandshakeError(new Error(message), remoteAddress);
+          if (remoteAddress === undefined) options?.onAcceptError(error);
+          else options?.onHandshakeError(error, remoteAddress);
         }
       },
     };

@@ -133,7 +133,7 @@ export class Upgrade implements StreamHandlers {
   }
 
   /** The handshake's deadline stays in force, for a peer that does not close. */
-  #refuse({ status, reason, header }: UpgradeRefusal): void {
+  #refuse({ status, reason, header, code }: UpgradeRefusal): void {
     const lines = [
       `${status} ${statusTexts[status]}`,
       header,
@@ -142,7 +142,7 @@ export class Upgrade implements StreamHandlers {
     ];
     this.#answer(lines.filter(Boolean).join('\r\n'));
     this.#stream.end();
-    this.#pending.report(new Error(reason));
+    this.#pending.report(Object.assign(new Error(reason), code && { code }));
   }
 
   #answer(head: string): void {

@@ -134,10 +134,10 @@ export class Upgrades {
 
 function refuse(
   { socket, handshake }: UpgradeRequest,
-  { status, reason, header }: UpgradeRefusal,
+  { status, reason, header, code }: UpgradeRefusal,
 ): void {
   refuseUpgrade(socket, status, header);
-  handshake.report(new Error(reason));
+  handshake.report(Object.assign(new Error(reason), code && { code }));
 }
 
 /** A socket closes itself after an error. */

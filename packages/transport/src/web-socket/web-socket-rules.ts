@@ -43,6 +43,8 @@ export interface UpgradeRefusal {
   readonly reason: string;
   /** The header line that the status requires. */
   readonly header?: string;
+  /** The `code` of the error that `onHandshakeError` gets. */
+  readonly code?: 'origin-refused';
 }
 
 /** False for an ordinary request, also one that offers another protocol, as in `Upgrade: h2c`. */
@@ -76,7 +78,7 @@ export function upgradeRefusal(request: WebSocketRequest, path = '/mqtt'): Upgra
 
 /** The answer to a request whose Origin is not allowed. */
 export function originRefusal(origin: string): UpgradeRefusal {
-  return { status: 403, reason: `a page of ${origin} may not connect` };
+  return { status: 403, reason: `a page of ${origin} may not connect`, code: 'origin-refused' };
 }
 
 /** Names the limit that a message has exceeded. */

@@ -11,12 +11,14 @@ test('wide rights and narrow rights read differently', () => {
   equal(rightsSummary({ publish: ['a', 'b', 'c'] }), 'publish on a, b and more');
 });
 
-test('an error has the number that the editor gives the rule, and says what a filter is', () => {
-  for (const path of ['rules.2', 'rules.2.topics']) {
-    equal(
-      ruleIssueText(`${path}: topics has "a/#/b"; expected topic filters`),
-      'Rule 3: topics has "a/#/b"; expected topic filters, in which + and # each fill a level, and # comes last',
-    );
-  }
-  equal(ruleIssueText('name: expected a text'), 'name: expected a text');
+test('an error has the number that the editor gives the rule', () => {
+  const issue = { field: 'rules.2', message: 'rules.2: is no table' };
+  equal(
+    ruleIssueText({ ...issue, rule: { number: 3, error: 'is no table' } }),
+    'Rule 3: is no table',
+  );
+  equal(
+    ruleIssueText({ field: 'name', message: 'name: expected a text' }),
+    'name: expected a text',
+  );
 });

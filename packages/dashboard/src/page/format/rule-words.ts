@@ -1,4 +1,5 @@
 /** Says a user's rights, and the errors in rules, in the words of the pages. */
+import type { FieldIssue } from '@godwit/admin';
 import { listText } from '@godwit/admin/wording';
 
 /** As `publish on own/#; subscribe on all topics`. The broker sends at most three topics per action. */
@@ -12,8 +13,6 @@ export function rightsSummary(topics: Readonly<Record<string, readonly string[]>
 }
 
 /** The API counts rules from 0, and the editor from 1. Other messages stay as they are. */
-export function ruleIssueText(message: string): string {
-  return message
-    .replace(/^rules\.(\d+)[\w.]*: /, (_, at) => `Rule ${Number(at) + 1}: `)
-    .replace(/expected topic filters$/, '$&, in which + and # each fill a level, and # comes last');
+export function ruleIssueText({ rule, message }: FieldIssue): string {
+  return rule === undefined ? message : `Rule ${rule.number}: ${rule.error}`;
 }

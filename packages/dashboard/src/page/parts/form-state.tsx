@@ -30,7 +30,7 @@ export class FormState {
   show(issues: readonly FieldIssue[]): void {
     this.#issues.value = issues.map(issue => ({
       ...issue,
-      message: ruleIssueText(issue.message),
+      message: ruleIssueText(issue),
       field: this.#control(issue.field)?.name ?? '',
     }));
   }

@@ -22,14 +22,15 @@ export async function checkMachine(folder: MachineFolder, link: string): Promise
   const { dataDir } = folder;
   if (isTemporary(dataDir)) {
     throw new Error(
-      `${dataDir} is a temporary folder, which a reboot may empty; use --data-dir, or, if your ` +
+      `${dataDir} is a temporary folder, which a reboot may empty; give another --data-dir to ` +
+        '"godwit cluster init" or "join", or, if your ' +
         'configuration sets storage.dataDir, move the data and change that key',
     );
   }
   const isOwnCopy = folder.isMember || folder.isRecovering;
   if (!isOwnCopy && existsSync(join(dataDir, copyName, markerName))) {
     throw new Error(
-      `${dataDir} belongs to a node of another cluster; use an empty --data-dir, or run "godwit cluster reset"`,
+      `${dataDir} belongs to a node of another cluster; give an empty --data-dir to "godwit cluster init" or "join", or run "godwit cluster reset"`,
     );
   }
   const { host } = addressOf(link, Port.link);
@@ -37,7 +38,7 @@ export async function checkMachine(folder: MachineFolder, link: string): Promise
   // Debian's /etc/hosts gives the machine's own name the address 127.0.1.1.
   if (found !== null && isLoopback(found.address) && !isLoopback(host)) {
     throw new Error(
-      `${host} means ${found.address} here, which others cannot reach; use another --address`,
+      `${host} means ${found.address} here, which others cannot reach; give another --address to "godwit cluster init" or "join", or change cluster.link`,
     );
   }
   for (const offset of Object.values(Port)) {

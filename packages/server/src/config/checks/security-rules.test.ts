@@ -174,7 +174,7 @@ suite('authenticators and rules', () => {
     await write('acl.toml', rules.join('\n'));
     deepEqual(await faults(`[acl]\nfile = ${at('acl.toml')}\n`), [
       'acl.toml:1: there is no colour; expected [[rules]] and [groups]',
-      'acl.toml:6: rules.0: topics has "a/#/b"; expected topic filters',
+      'acl.toml:6: rules.0: topics has "a/#/b"; expected topic filters, in which + and # each fill a level, and # comes last',
       'acl.toml:7: rules.1: expected either allow or deny',
       'acl.toml:3: groups.ops: expected a list of user names',
     ]);

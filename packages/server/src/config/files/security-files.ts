@@ -48,12 +48,17 @@ export function readAcl({ file, mosquittoFile, store }: AclConfig): Acl | null {
   return store ? new Acl({ stages: [[]], source: store === 'users' ? 'store' : undefined }) : null;
 }
 
-/** @throws Error whose message is meant to follow the name of a configuration key */
+/** A file cannot be read or used. The message is worded to follow a configuration key. */
+export class UnusableFileError extends Error {}
+
+/** @throws UnusableFileError */
 export function textOf(file: string): string {
   try {
     return readTextFile(file);
   } catch (error) {
-    throw new Error(`is ${JSON.stringify(file)}, which ${whyUnreadable(error)}`, { cause: error });
+    throw new UnusableFileError(`is ${JSON.stringify(file)}, which ${whyUnreadable(error)}`, {
+      cause: error,
+    });
   }
 }
 
@@ -63,7 +68,7 @@ export function authoritiesOf(file: string): string {
   try {
     return new X509Certificate(pem) && pem;
   } catch {
-    throw new Error(`is ${JSON.stringify(file)}, which is not a PEM certificate`);
+    throw new UnusableFileError(`is ${JSON.stringify(file)}, which is not a PEM certificate`);
   }
 }
 
