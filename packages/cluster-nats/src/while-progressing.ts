@@ -12,7 +12,7 @@ const pingMs = 2_000;
 export const transferMsMax = 60_000;
 
 /** The two connections to one server. */
-export interface Line {
+export interface ServerLine {
   /** Resolves when the bytes that are now on the request's connection have arrived, both ways. */
   flush(): Promise<unknown>;
   /** Resolves when the server has answered on the other connection. */
@@ -22,7 +22,7 @@ export interface Line {
 /** Settles like `answer`, or rejects when the line has carried nothing for about `idleMs`. */
 export function whileProgressing<T>(
   answer: Promise<T>,
-  line: Line,
+  line: ServerLine,
   clock: Clock,
   idleMs: number,
 ): Promise<T> {
@@ -39,7 +39,12 @@ export function whileProgressing<T>(
   });
 }
 
-async function watch(line: Line, clock: Clock, idleMs: number, signal: AbortSignal): Promise<void> {
+async function watch(
+  line: ServerLine,
+  clock: Clock,
+  idleMs: number,
+  signal: AbortSignal,
+): Promise<void> {
   const endsWithin = async (ms: number, work: Promise<unknown>): Promise<boolean> => {
     const waiting = new AbortController();
     const late = sleep(clock, ms, waiting.signal).then(() => false);

@@ -12,7 +12,7 @@ import type { AdminApp, AppParts, Call } from '../http/app-parts.ts';
 import type { EventSource } from '../http/events.ts';
 import { addPages } from '../http/pages.ts';
 import { Problem } from '../http/problem.ts';
-import { apiPrefix, type Route, type RouteInput, routeName } from '../http/route.ts';
+import { type ApiRoute, apiPrefix, type RouteInput, routeName } from '../http/route.ts';
 import { metricsText } from '../metrics/metric.ts';
 import { apiRoutes } from '../routes/api-routes.ts';
 import { type TraceQuery, traceEvents, traceQuery } from '../routes/events/trace-events.ts';
@@ -104,7 +104,12 @@ function addHealth(app: AdminApp, { broker, cluster, isListening }: AdminSystem,
 }
 
 /** What may change something is on record, whoever did it and however it went. */
-async function audited(parts: Parts, route: Route, call: Call, caller: Caller): Promise<Response> {
+async function audited(
+  parts: Parts,
+  route: ApiRoute,
+  call: Call,
+  caller: Caller,
+): Promise<Response> {
   // A caller must not write the entry's changes or its reason through the query.
   const { [changesNote]: _, failure: __, ...details }: Record<string, unknown> = call.req.query();
   let isAudited = true;
@@ -132,7 +137,7 @@ async function audited(parts: Parts, route: Route, call: Call, caller: Caller): 
 }
 
 /** Whether a route changes something that lasts. */
-function isLasting({ scope, path }: Route): boolean {
+function isLasting({ scope, path }: ApiRoute): boolean {
   return scope.startsWith('write') ? path !== '/messages' : path === '/me/password';
 }
 
@@ -154,7 +159,7 @@ function record(
 
 async function answer(
   parts: Parts,
-  route: Route,
+  route: ApiRoute,
   call: Call,
   caller: Caller,
   audit: Pick<RouteInput, 'note' | 'skipAudit'>,
@@ -172,7 +177,7 @@ async function answer(
 }
 
 /** Runs a route. An answer that lacks homes names them in a header and in `missingHomes`. */
-async function run(parts: Parts, route: Route, input: RouteInput): Promise<unknown> {
+async function run(parts: Parts, route: ApiRoute, input: RouteInput): Promise<unknown> {
   const homes = parts.view.several;
   const merge = mergedRoute(routeName(route));
   if (homes === undefined || merge === undefined) return route.run(input, parts.system, parts);
@@ -217,7 +222,7 @@ function tables(query: Readonly<Record<string, string>>): Readonly<Record<string
 }
 
 /** Only what says that it is JSON: a page in a browser cannot send that here unasked. */
-async function json(call: Call, { bulk }: Route): Promise<unknown> {
+async function json(call: Call, { bulk }: ApiRoute): Promise<unknown> {
   const type = call.req.header('content-type') ?? '';
   const isLines = bulk === 'lines' && /^application\/x-ndjson\b/i.test(type);
   if (!isLines && !/^application\/json\b/i.test(type)) {

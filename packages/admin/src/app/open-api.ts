@@ -1,6 +1,6 @@
 /** The API described for programs: OpenAPI 3.1, made from the routes themselves. */
 import { z } from 'zod';
-import { apiPrefix, type Route } from '../http/route.ts';
+import { type ApiRoute, apiPrefix } from '../http/route.ts';
 import { type Permission, scopesFor } from '../http/scope.ts';
 import { apiRoutes } from '../routes/api-routes.ts';
 
@@ -48,7 +48,7 @@ export function permissionText(permission: Permission): string {
   return `Scope: \`${scopesFor(permission).join('` or `')}\`.`;
 }
 
-function operation({ path, summary, scope, query, body, bulk, answer }: Route): object {
+function operation({ path, summary, scope, query, body, bulk, answer }: ApiRoute): object {
   const inPath = Array.from(path.matchAll(/\{(\w+)\}/g), ([, name]) => ({
     name,
     in: 'path',

@@ -1,7 +1,7 @@
 /** Writes `docs/reference/api.md`: run as a program it replaces the page. */
 import { writeFileSync } from 'node:fs';
 import { z } from 'zod';
-import { apiPrefix, type Route } from '../http/route.ts';
+import { type ApiRoute, apiPrefix } from '../http/route.ts';
 import { apiRoutes } from '../routes/api-routes.ts';
 import { permissionText } from './open-api.ts';
 
@@ -61,7 +61,7 @@ export function apiReference(): string {
   return [introduction, ...apiRoutes.map(section)].join('\n');
 }
 
-function section({ method, path, summary, scope, query, body }: Route): string {
+function section({ method, path, summary, scope, query, body }: ApiRoute): string {
   const fields = [...fieldsOf(query, 'query'), ...fieldsOf(body, 'body')];
   const table =
     fields.length === 0

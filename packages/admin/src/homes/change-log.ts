@@ -6,7 +6,7 @@ import { hash } from 'node:crypto';
 import { systemRandom } from '@godwit/runtime';
 import type { AdminSystem } from '../admin-system.ts';
 import { type Page, Pager } from '../http/pager.ts';
-import { type Settings, settingsOf } from './shared-settings.ts';
+import { type SettingsOfAllHomes, settingsOf } from './shared-settings.ts';
 import { sharedTables } from './shared-tables.ts';
 
 /** Upper bound on remembered changes, and on the entries of one answer. */
@@ -17,7 +17,7 @@ const lengthMax = 4 * 1024 * 1024;
 export type Entry = readonly [table: string, key: string, value: unknown];
 
 /** How far a home has read. */
-export interface Position {
+export interface ChangeLogPosition {
   /** Differs after each start of the first home, and when a table comes or goes. */
   readonly epoch: string;
   readonly changes: number;
@@ -25,12 +25,12 @@ export interface Position {
 }
 
 export interface Changes {
-  readonly position: Position;
+  readonly position: ChangeLogPosition;
   readonly tables: readonly string[];
   /** Null: the reader has to copy all entries. */
   readonly entries: readonly Entry[] | null;
   /** Null if they are unchanged. */
-  readonly settings: Settings | null;
+  readonly settings: SettingsOfAllHomes | null;
   /** Identifies the last reload that all homes should repeat; null if there was none. */
   readonly reload: string | null;
 }
@@ -54,7 +54,7 @@ export class ChangeLog {
     this.#reload = randomId();
   }
 
-  since(from: Position | null): Changes {
+  since(from: ChangeLogPosition | null): Changes {
     const tables = sharedTables(this.#system);
     for (const [name, table] of tables) {
       if (!this.#watched.has(name)) table.watch(key => this.#add(name, key));

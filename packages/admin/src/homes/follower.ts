@@ -8,8 +8,8 @@ import type { AdminSystem } from '../admin-system.ts';
 import type { ConfigReport } from '../configuration.ts';
 import type { Page } from '../http/pager.ts';
 import type { SharedTable } from '../shared-table.ts';
-import type { Changes, Entry, Position } from './change-log.ts';
-import { applySettings, type Settings } from './shared-settings.ts';
+import type { ChangeLogPosition, Changes, Entry } from './change-log.ts';
+import { applySettings, type SettingsOfAllHomes } from './shared-settings.ts';
 import { sharedTables } from './shared-tables.ts';
 
 const intervalMs = 2_000;
@@ -23,7 +23,7 @@ const banCountsMax = 1_000;
 type Tables = ReadonlyMap<string, SharedTable>;
 
 interface Source {
-  since(position: Position | null): Promise<Changes>;
+  since(position: ChangeLogPosition | null): Promise<Changes>;
   page(cursor: string): Promise<Page<Entry>>;
 }
 
@@ -37,10 +37,10 @@ export class Follower {
   readonly #started = Promise.withResolvers<void>();
   /** Connections that recent bans have ended, by kind and value. */
   readonly #banCounts = new Map<string, number>();
-  #position: Position | null = null;
+  #position: ChangeLogPosition | null = null;
   #tableCount = 0;
-  #wanted: Settings | undefined;
-  #applied: Settings | undefined;
+  #wanted: SettingsOfAllHomes | undefined;
+  #applied: SettingsOfAllHomes | undefined;
   /** The last reload that this home has repeated; undefined before the first answer. */
   #reload: string | null | undefined;
   #running: Promise<void> = Promise.resolve();

@@ -22,7 +22,13 @@ import { alarmsOf } from '../stats/alarms.ts';
 import { Sampler } from '../stats/sampler.ts';
 import { Stats } from '../stats/stats.ts';
 import { EventTaps } from './event-taps.ts';
-import { firstHome, HomeCalls, type Outcome, outcomeOf, type Procedure } from './home-calls.ts';
+import {
+  firstHome,
+  type HomeCallResult,
+  HomeCalls,
+  outcomeOf,
+  type Procedure,
+} from './home-calls.ts';
 import { HomeNetwork } from './home-network.ts';
 import { homeRoute } from './home-routes.ts';
 import type { HomeMetrics } from './merged-metrics.ts';
@@ -64,7 +70,10 @@ export class HomeAdmin {
   readonly calls: HomeCalls;
   readonly replication: Replication;
   readonly taps: EventTaps;
-  readonly routeAt: Procedure<RouteCall, Outcome & { readonly notes: Record<string, unknown> }>;
+  readonly routeAt: Procedure<
+    RouteCall,
+    HomeCallResult & { readonly notes: Record<string, unknown> }
+  >;
   readonly reportAt: Procedure<ReportRequest, HomeReport>;
   readonly metricsAt: Procedure<null, HomeMetrics>;
   readonly impactAt: Procedure<readonly SettingChange[], RuleImpact>;

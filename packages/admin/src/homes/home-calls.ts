@@ -25,13 +25,13 @@ export interface HomeAnswer<T> {
 }
 
 /** The result of a call, in a form that JSON can carry. */
-export interface Outcome {
+export interface HomeCallResult {
   readonly value?: unknown;
   readonly problem?: readonly [ProblemStatus, string];
   readonly issues?: Problem['issues'];
 }
 
-export async function outcomeOf(run: () => unknown): Promise<Outcome> {
+export async function outcomeOf(run: () => unknown): Promise<HomeCallResult> {
   try {
     return { value: await run() };
   } catch (error) {
@@ -41,7 +41,7 @@ export async function outcomeOf(run: () => unknown): Promise<Outcome> {
 }
 
 /** @throws Problem if the call has failed */
-export function resultOf<T>({ value, problem, issues }: Outcome): T {
+export function resultOf<T>({ value, problem, issues }: HomeCallResult): T {
   if (problem !== undefined) throw Object.assign(new Problem(...problem), { issues });
   return value as T;
 }
@@ -115,7 +115,7 @@ export class HomeCalls {
     this.#pinged.delete(home);
   }
 
-  async #send(home: number, name: string, input: unknown): Promise<Outcome> {
+  async #send(home: number, name: string, input: unknown): Promise<HomeCallResult> {
     const sentMs = this.#clock.monotonicMs();
     if (!this.#firstCallMs.has(home)) this.#firstCallMs.set(home, sentMs);
     try {

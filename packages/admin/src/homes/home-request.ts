@@ -1,7 +1,7 @@
 /** One API request on its way to several homes. It remembers which homes gave no answer. */
 import type { AppParts } from '../http/app-parts.ts';
 import { Problem } from '../http/problem.ts';
-import { type Route, type RouteInput, routeName } from '../http/route.ts';
+import { type ApiRoute, type RouteInput, routeName } from '../http/route.ts';
 import type { HomeAdmin } from './home-admin.ts';
 import { firstHome, type HomeAnswer, resultOf } from './home-calls.ts';
 
@@ -10,9 +10,9 @@ export class HomeRequest<Query = object, Body = object> {
   readonly parts: AppParts;
   readonly input: RouteInput<Query, Body>;
   readonly missing: Set<number> = new Set();
-  readonly #route: Route;
+  readonly #route: ApiRoute;
 
-  constructor(admin: HomeAdmin, parts: AppParts, route: Route, input: RouteInput<Query, Body>) {
+  constructor(admin: HomeAdmin, parts: AppParts, route: ApiRoute, input: RouteInput<Query, Body>) {
     this.admin = admin;
     this.parts = parts;
     this.#route = route;

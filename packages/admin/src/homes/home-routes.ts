@@ -1,11 +1,11 @@
 /** What the first home can ask any home: the API's routes, and partial answers that only it needs. */
 import type { Broker, SessionInfo, SessionOrder } from '@godwit/broker';
 import type { Page } from '../http/pager.ts';
-import { type Route, routeName } from '../http/route.ts';
+import { type ApiRoute, routeName } from '../http/route.ts';
 import { apiRoutes } from '../routes/api-routes.ts';
 import { shownLevel } from '../routes/message-routes.ts';
 
-function partial<Query>(run: (query: Query, broker: Broker) => unknown): Route['run'] {
+function partial<Query>(run: (query: Query, broker: Broker) => unknown): ApiRoute['run'] {
   return ({ query }, { broker }) => run(query as Query, broker);
 }
 
@@ -21,7 +21,7 @@ export interface SortKey {
   readonly key: string | number;
 }
 
-const routes: Readonly<Record<string, Route['run']>> = {
+const routes: Readonly<Record<string, ApiRoute['run']>> = {
   ...Object.fromEntries(apiRoutes.map(route => [routeName(route), route.run])),
   async sortKeys(input, system, parts): Promise<Page<SortKey>> {
     const { sort } = input.query as { sort: SessionOrder };
@@ -55,7 +55,7 @@ const routes: Readonly<Record<string, Route['run']>> = {
   ),
 };
 
-export function homeRoute(name: string): Route['run'] {
+export function homeRoute(name: string): ApiRoute['run'] {
   if (Object.hasOwn(routes, name)) return routes[name];
   throw new Error(`a home runs a version without "${name}"`);
 }

@@ -3,7 +3,7 @@ import type { BanRequest } from '@godwit/broker';
 import type { AdminSystem } from '../admin-system.ts';
 import type { ConfigReport } from '../configuration.ts';
 import { Problem } from '../http/problem.ts';
-import { ChangeLog, type Position } from './change-log.ts';
+import { ChangeLog, type ChangeLogPosition } from './change-log.ts';
 import { Follower } from './follower.ts';
 import { firstHome, type HomeCalls, NoAnswer, type Procedure } from './home-calls.ts';
 
@@ -24,7 +24,7 @@ export class Replication {
   constructor(system: AdminSystem, calls: HomeCalls) {
     this.#system = system;
     this.#isFirst = calls.network.self === firstHome;
-    const since = calls.define('changes', (from: Position | null) => this.log.since(from));
+    const since = calls.define('changes', (from: ChangeLogPosition | null) => this.log.since(from));
     const page = calls.define('entries', (cursor: string) => this.log.page(cursor));
     this.#newFollower = () =>
       new Follower(system, {

@@ -4,13 +4,13 @@ import type { ClientLimitRule, DrainOptions, Drains } from '@godwit/broker';
 import type { AdminSystem } from '../admin-system.ts';
 import type { Configuration } from '../configuration.ts';
 
-export interface Settings {
+export interface SettingsOfAllHomes {
   readonly limits: ReturnType<NonNullable<Configuration['limits']>> | undefined;
   readonly clientLimits: readonly ClientLimitRule[];
   readonly drains: readonly (readonly [node: string, options: DrainOptions])[];
 }
 
-export function settingsOf({ broker, configuration }: AdminSystem): Settings {
+export function settingsOf({ broker, configuration }: AdminSystem): SettingsOfAllHomes {
   return {
     limits: configuration.limits?.(),
     clientLimits: broker.clientLimits,
@@ -21,8 +21,8 @@ export function settingsOf({ broker, configuration }: AdminSystem): Settings {
 /** Makes this home's settings equal to `wanted`. `applied` are the settings of the previous call. */
 export async function applySettings(
   { broker, configuration }: AdminSystem,
-  wanted: Settings,
-  applied: Settings | undefined,
+  wanted: SettingsOfAllHomes,
+  applied: SettingsOfAllHomes | undefined,
 ): Promise<void> {
   if (!isDeepStrictEqual(broker.clientLimits, wanted.clientLimits))
     broker.setClientLimits(wanted.clientLimits);
@@ -31,7 +31,10 @@ export async function applySettings(
 }
 
 /** Limits that nobody has changed at run time stay as this home's configuration has them. */
-async function applyLimits(configuration: Configuration, { limits }: Settings): Promise<void> {
+async function applyLimits(
+  configuration: Configuration,
+  { limits }: SettingsOfAllHomes,
+): Promise<void> {
   const own = configuration.limits?.();
   if (own === undefined || limits === undefined) return;
   const names = [...limits.changed, ...own.changed].filter(

@@ -10,7 +10,7 @@ export const apiPrefix = '/api/v1';
 
 type Shape = z.ZodType;
 
-export interface Route {
+export interface ApiRoute {
   readonly method: 'get' | 'post' | 'put' | 'patch' | 'delete';
   /** Below `/api/v1`, parameters in braces. */
   readonly path: string;
@@ -40,7 +40,7 @@ export interface RouteInput<Q = unknown, B = unknown> {
 }
 
 interface RouteInit<Q extends Shape, B extends Shape> {
-  readonly method: Route['method'];
+  readonly method: ApiRoute['method'];
   readonly path: string;
   readonly summary: string;
   readonly scope: Permission;
@@ -54,12 +54,12 @@ interface RouteInit<Q extends Shape, B extends Shape> {
 /** Defines a route, deriving the input types of `run` from the schemas. */
 export function route<Q extends Shape = Shape, B extends Shape = Shape>(
   init: RouteInit<Q, B>,
-): Route {
+): ApiRoute {
   const { query, body, answer, run } = init;
-  return { ...init, query, body, answer, run: run as Route['run'] };
+  return { ...init, query, body, answer, run: run as ApiRoute['run'] };
 }
 
 /** Identifies a route, as in `get /clients`. */
-export function routeName({ method, path }: Route): string {
+export function routeName({ method, path }: ApiRoute): string {
   return `${method} ${path}`;
 }

@@ -1,6 +1,6 @@
 /** The list of all API routes. */
 
-import type { Route } from '../http/route.ts';
+import type { ApiRoute } from '../http/route.ts';
 import { clientRoutes } from './client-routes.ts';
 import { clusterRoutes } from './cluster-routes.ts';
 import { diagnosisRoutes } from './diagnosis-routes.ts';
@@ -22,7 +22,7 @@ import { userRoutes } from './settings/user-routes.ts';
 import { statsRoutes } from './stats-routes.ts';
 import { streamRoutes } from './stream-routes.ts';
 
-export const apiRoutes: readonly Route[] = [
+export const apiRoutes: readonly ApiRoute[] = [
   ...loginRoutes,
   passwordRoute,
   ...serverRoutes,

@@ -3,7 +3,7 @@ import { type Attributes, sessionOrders } from '@godwit/broker';
 import { z } from 'zod';
 import { noteChanges } from '../audit-entry.ts';
 import { Problem } from '../http/problem.ts';
-import { type Route, route } from '../http/route.ts';
+import { type ApiRoute, route } from '../http/route.ts';
 import { done } from './done.ts';
 import { home } from './home-field.ts';
 import { nextCursor, pageOf, pageQuery } from './paging.ts';
@@ -124,7 +124,7 @@ function described(attributes: Attributes | undefined): object {
   return { items: [...found(attributes).values()] };
 }
 
-export const clientRoutes: readonly Route[] = [
+export const clientRoutes: readonly ApiRoute[] = [
   route({
     method: 'get',
     path: '/clients',

@@ -2,7 +2,7 @@
 import { z } from 'zod';
 import type { ClusterStatus } from '../cluster-view.ts';
 import { Problem } from '../http/problem.ts';
-import { type Route, route } from '../http/route.ts';
+import { type ApiRoute, route } from '../http/route.ts';
 import { alarmAnswer } from './alarm-answer.ts';
 import { done } from './done.ts';
 
@@ -60,7 +60,7 @@ const status: z.ZodType<ClusterStatus> = z.object({
   sharesToMove: z.int().optional().describe('Above 0 while the number of homes changes.'),
 });
 
-export const clusterRoutes: readonly Route[] = [
+export const clusterRoutes: readonly ApiRoute[] = [
   route({
     method: 'get',
     path: '/cluster',

@@ -13,7 +13,7 @@ import { noteChanges } from '../audit-entry.ts';
 import type { CertificateAnswer, ClientLimitAnswer, RefusedAnswer } from '../broker-answers.ts';
 import { certificateState, certificateStates } from '../certificates.ts';
 import { Problem } from '../http/problem.ts';
-import { type Route, route } from '../http/route.ts';
+import { type ApiRoute, route } from '../http/route.ts';
 import type { SettingName } from '../setting-store.ts';
 import { home } from './home-field.ts';
 import { missingRights } from './missing-rights.ts';
@@ -41,7 +41,7 @@ const settingOf = ({ kind, value }: ClientLimitRule): SettingName => ({
   name: `${kind}:${value}`,
 });
 
-export const diagnosisRoutes: readonly Route[] = [
+export const diagnosisRoutes: readonly ApiRoute[] = [
   route({
     method: 'get',
     path: '/refused',

@@ -5,7 +5,7 @@ import { z } from 'zod';
 import type { AdminSystem } from '../admin-system.ts';
 import { questionKinds } from '../explanation.ts';
 import { Problem } from '../http/problem.ts';
-import { type Route, route } from '../http/route.ts';
+import { type ApiRoute, route } from '../http/route.ts';
 import { pageOf, pageQuery } from './paging.ts';
 import { rulePlace } from './rule-place-field.ts';
 import { refusable, ruleSetKind, settingDocument, settingsOf } from './settings/setting-routes.ts';
@@ -43,7 +43,7 @@ const body = z.strictObject({
 
 type Asked = z.infer<typeof body>;
 
-export const explainRoutes: readonly Route[] = [
+export const explainRoutes: readonly ApiRoute[] = [
   route({
     method: 'get',
     path: '/rules',

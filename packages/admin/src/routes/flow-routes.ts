@@ -5,7 +5,7 @@ import type { AdminSystem } from '../admin-system.ts';
 import type { FlowAnswer, FlowTrial } from '../answers.ts';
 import { type FlowControl, type FlowInfo, type FlowMessage, flowStates } from '../flow-control.ts';
 import { Problem } from '../http/problem.ts';
-import { type Route, route } from '../http/route.ts';
+import { type ApiRoute, route } from '../http/route.ts';
 import { done } from './done.ts';
 import {
   changeSetting,
@@ -136,7 +136,7 @@ function action(
   name: string,
   summary: string,
   act: (flows: FlowControl, flow: FlowInfo) => Promise<number>,
-): Route {
+): ApiRoute {
   return route({
     method: 'post',
     path: `/flows/{name}/${name}`,
@@ -147,7 +147,7 @@ function action(
   });
 }
 
-export const flowRoutes: readonly Route[] = [
+export const flowRoutes: readonly ApiRoute[] = [
   route({
     method: 'get',
     path: '/flows',

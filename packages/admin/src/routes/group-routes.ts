@@ -1,14 +1,14 @@
 /** Routes that show shared subscriptions and their members. */
 import { z } from 'zod';
 import { Problem } from '../http/problem.ts';
-import { type Route, route } from '../http/route.ts';
+import { type ApiRoute, route } from '../http/route.ts';
 import { home } from './home-field.ts';
 import { pageOf, pageQuery } from './paging.ts';
 
 const count = z.int().min(0);
 const filter = z.string().describe('As `$share/name/filter`.');
 
-export const groupRoutes: readonly Route[] = [
+export const groupRoutes: readonly ApiRoute[] = [
   route({
     method: 'get',
     path: '/groups',

@@ -5,7 +5,7 @@ import type { MeAnswer } from '../broker-answers.ts';
 import { type Caller, cookieName, isSameOrigin } from '../http/access.ts';
 import { clientIdPrefix } from '../http/mqtt-endpoint.ts';
 import { Problem } from '../http/problem.ts';
-import { type Route, route } from '../http/route.ts';
+import { type ApiRoute, route } from '../http/route.ts';
 import { scopes } from '../http/scope.ts';
 
 const me = z.object({
@@ -26,7 +26,7 @@ function described({ name, scopes, expiresAtMs, isProxied }: Caller): MeAnswer {
 /** Cookie flags: hidden from scripts, and not sent with cross-site requests. */
 const guarded = { path: '/', httpOnly: true, sameSite: 'Strict' } as const;
 
-export const loginRoutes: readonly Route[] = [
+export const loginRoutes: readonly ApiRoute[] = [
   route({
     method: 'post',
     path: '/login',

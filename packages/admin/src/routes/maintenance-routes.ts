@@ -3,7 +3,7 @@ import { z } from 'zod';
 import type { AdminSystem } from '../admin-system.ts';
 import type { ClusterControl } from '../cluster-view.ts';
 import { Problem } from '../http/problem.ts';
-import { type Route, route } from '../http/route.ts';
+import { type ApiRoute, route } from '../http/route.ts';
 import { done } from './done.ts';
 
 const node = z.string().min(1).max(63).optional().describe('Required in a cluster.');
@@ -47,7 +47,7 @@ async function withoutNode({ cluster }: AdminSystem, change: () => void): Promis
   change();
 }
 
-export const maintenanceRoutes: readonly Route[] = [
+export const maintenanceRoutes: readonly ApiRoute[] = [
   route({
     method: 'get',
     path: '/drain',

@@ -12,7 +12,7 @@ import { z } from 'zod';
 import type { AdminSystem } from '../admin-system.ts';
 import type { RetainedSummary } from '../broker-answers.ts';
 import { Problem } from '../http/problem.ts';
-import { type Route, route } from '../http/route.ts';
+import { type ApiRoute, route } from '../http/route.ts';
 import { home } from './home-field.ts';
 import { pageOf, pageQuery } from './paging.ts';
 
@@ -63,7 +63,7 @@ function checkedTopic(topic: string): string {
   throw new Problem(400, 'topic: expected 1 to 65,535 bytes without U+0000, + and #');
 }
 
-export const messageRoutes: readonly Route[] = [
+export const messageRoutes: readonly ApiRoute[] = [
   route({
     method: 'get',
     path: '/retained',

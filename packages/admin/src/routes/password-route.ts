@@ -1,12 +1,12 @@
 /** The route with which a signed-in person changes their own password. */
 import { z } from 'zod';
 import { Problem } from '../http/problem.ts';
-import { type Route, route } from '../http/route.ts';
+import { type ApiRoute, route } from '../http/route.ts';
 import { refusable } from './settings/setting-routes.ts';
 
 const lengthMin = 8;
 
-export const passwordRoute: Route = route({
+export const passwordRoute: ApiRoute = route({
   method: 'put',
   path: '/me/password',
   summary: 'Changes the password of the person who is signed in, and ends their other logins.',

@@ -2,7 +2,7 @@
 import { queueKeys } from '@godwit/broker/stream-keys';
 import { z } from 'zod';
 import { Problem } from '../http/problem.ts';
-import { type Route, route } from '../http/route.ts';
+import { type ApiRoute, route } from '../http/route.ts';
 import { done } from './done.ts';
 import {
   definitionRoutes,
@@ -70,11 +70,11 @@ function pageWanted({ limit, cursor, offset }: z.infer<typeof pageQuery>): {
 
 /** An action on one job or dead letter. */
 function single(
-  method: Route['method'],
+  method: ApiRoute['method'],
   path: string,
   summary: string,
   [call, noun]: readonly ['retry' | 'retryJob' | 'purge' | 'clearDeadLetters', string],
-): Route {
+): ApiRoute {
   return route({
     method,
     path: `/queues/{name}/${path}`,
@@ -92,11 +92,11 @@ function single(
 }
 
 function action(
-  method: Route['method'],
+  method: ApiRoute['method'],
   path: string,
   summary: string,
   call: 'retry' | 'purge' | 'clearDeadLetters',
-): Route {
+): ApiRoute {
   return route({
     method,
     path: `/queues/{name}/${path}`,
@@ -109,7 +109,7 @@ function action(
   });
 }
 
-export const queueRoutes: readonly Route[] = [
+export const queueRoutes: readonly ApiRoute[] = [
   route({
     method: 'get',
     path: '/queues',

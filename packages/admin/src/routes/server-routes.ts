@@ -1,7 +1,7 @@
 /** Routes for the server's status, metrics and audit log. */
 import { z } from 'zod';
 import type { StatusAnswer } from '../broker-answers.ts';
-import { type Route, route } from '../http/route.ts';
+import { type ApiRoute, route } from '../http/route.ts';
 import { measuredAlarms } from '../metrics/alarm-metrics.ts';
 import { measure } from '../metrics/measure.ts';
 import type { Measurement } from '../metrics/metric.ts';
@@ -34,7 +34,7 @@ export function shownMetric({ info: { name, type, help }, values }: Measurement)
   return { ...info, values: [], histogram: { count, sum, buckets } };
 }
 
-export const serverRoutes: readonly Route[] = [
+export const serverRoutes: readonly ApiRoute[] = [
   route({
     method: 'get',
     path: '/status',

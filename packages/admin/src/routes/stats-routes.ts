@@ -1,7 +1,7 @@
 /** Routes for per-second statistics and alarms. */
 import { z } from 'zod';
 import type { EventSource } from '../http/events.ts';
-import { type Route, route } from '../http/route.ts';
+import { type ApiRoute, route } from '../http/route.ts';
 import type { Stats } from '../stats/stats.ts';
 import { alarmAnswer } from './alarm-answer.ts';
 
@@ -33,7 +33,7 @@ export function statsEvents(stats: Stats): EventSource {
   return send => stats.watch(sample => send('stats', sample));
 }
 
-export const statsRoutes: readonly Route[] = [
+export const statsRoutes: readonly ApiRoute[] = [
   route({
     method: 'get',
     path: '/stats',

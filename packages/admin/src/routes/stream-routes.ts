@@ -4,7 +4,7 @@ import { streamKeys } from '@godwit/broker/stream-keys';
 import { topicMatchesFilter } from '@godwit/protocol';
 import { z } from 'zod';
 import { Problem } from '../http/problem.ts';
-import { type Route, route } from '../http/route.ts';
+import { type ApiRoute, route } from '../http/route.ts';
 import { done } from './done.ts';
 import {
   definitionRoutes,
@@ -52,7 +52,7 @@ const point = z.object({
   lastOffset: z.int(),
 });
 
-export const streamRoutes: readonly Route[] = [
+export const streamRoutes: readonly ApiRoute[] = [
   route({
     method: 'get',
     path: '/streams',

@@ -4,7 +4,7 @@ import type { Sample } from '../measure/sample.ts';
 import { formatBytes, formatCount, formatDuration } from './quantities.ts';
 import type { Report } from './report.ts';
 import { type ChartLine, type ChartOptions, escapeHtml, svgChart } from './svg-chart.ts';
-import { type Row, rowsOf, titleOf } from './text-report.ts';
+import { type ReportRow, rowsOf, titleOf } from './text-report.ts';
 
 const style = `
 :root { color-scheme: light dark; --text: #1d2429; --soft: #66727a; --line: #dfe4e7; --panel: #f4f6f7;
@@ -56,7 +56,7 @@ ${samples.length > 1 ? charts(report, samples).join('\n') : ''}
 `;
 }
 
-function rowHtml([name, text]: Row): string {
+function rowHtml([name, text]: ReportRow): string {
   return `<tr><th scope="row">${escapeHtml(name)}</th><td>${escapeHtml(text)}</td></tr>`;
 }
 

@@ -21,13 +21,13 @@ export type Report =
   | { readonly mode: 'idle'; readonly settings: IdleSettings; readonly result: IdleResult };
 
 /** One number of a report, by the name that thresholds use. */
-export type Metrics = ReadonlyMap<string, number>;
+export type ReportMetrics = ReadonlyMap<string, number>;
 
 /**
  * All numbers of a report that a threshold can be about: durations in microseconds, memory in
  * bytes, rates per second.
  */
-export function metricsOf(report: Report): Metrics {
+export function metricsOf(report: Report): ReportMetrics {
   const metrics = new Map<string, number>();
   const add = (numbers: Readonly<Record<string, number | null | undefined>>): void => {
     for (const [name, value] of Object.entries(numbers)) {

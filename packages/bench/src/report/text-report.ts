@@ -13,7 +13,7 @@ const versionNames = { 3: '3.1', 4: '3.1.1', 5: '5.0' } as const;
 /** Above this processor load, the generator may be the bottleneck instead of the server. */
 const busyCores = 0.9;
 
-export type Row = readonly [name: string, text: string];
+export type ReportRow = readonly [name: string, text: string];
 
 /** Lines, each with its end. */
 export function textReport(report: Report): string {
@@ -59,7 +59,7 @@ function trafficWords(settings: TrafficSettings): string[] {
 }
 
 /** The results, one per row. */
-export function rowsOf(report: Report): Row[] {
+export function rowsOf(report: Report): ReportRow[] {
   switch (report.mode) {
     case 'connect':
       return connectRows(report.result);
@@ -70,8 +70,8 @@ export function rowsOf(report: Report): Row[] {
   }
 }
 
-function trafficRows(settings: TrafficSettings, result: TrafficResult): Row[] {
-  const rows: Row[] = [];
+function trafficRows(settings: TrafficSettings, result: TrafficResult): ReportRow[] {
+  const rows: ReportRow[] = [];
   const { publishers, subscribers, qos } = settings;
   const { latency, latencyTo, checked, usage } = result;
   if (publishers > 0) rows.push(['sent', `${formatCount(result.sentRate)}/s`]);
@@ -98,8 +98,8 @@ function trafficRows(settings: TrafficSettings, result: TrafficResult): Row[] {
 }
 
 /** The rows about background clients. */
-function companyRows(settings: CompanySettings, result: CompanyResult): Row[] {
-  const rows: Row[] = [];
+function companyRows(settings: CompanySettings, result: CompanyResult): ReportRow[] {
+  const rows: ReportRow[] = [];
   const { subscribeRate, subscriptionBytes, churnRate, slowReceived, slowClosed } = result;
   if (subscribeRate !== null) {
     const each =
@@ -116,16 +116,18 @@ function companyRows(settings: CompanySettings, result: CompanyResult): Row[] {
   return rows;
 }
 
-function connectRows(result: ConnectResult): Row[] {
+function connectRows(result: ConnectResult): ReportRow[] {
   const { connectRate, latency, failed, failure, usage } = result;
-  const rows: Row[] = [['connected', `${formatCount(connectRate)}/s`]];
+  const rows: ReportRow[] = [['connected', `${formatCount(connectRate)}/s`]];
   if (latency !== null) rows.push(['latency to CONNACK', latencyText(latency)]);
   if (failed > 0) rows.push(['failed', `${formatCount(failed)}, the first: ${failure}`]);
   return [...rows, ...usageRows(usage, 'connection')];
 }
 
-function idleRows({ connections, open, connectRate, bytesEach, usage }: IdleResult): Row[] {
-  const rows: Row[] = [['connected', `${formatCount(connectRate)}/s, with a subscription each`]];
+function idleRows({ connections, open, connectRate, bytesEach, usage }: IdleResult): ReportRow[] {
+  const rows: ReportRow[] = [
+    ['connected', `${formatCount(connectRate)}/s, with a subscription each`],
+  ];
   rows.push(['open at the end', `${formatCount(open)} of ${formatCount(connections)}`]);
   if (bytesEach !== null) rows.push(['memory', `${formatCount(bytesEach)} B per connection`]);
   return [...rows, ...usageRows(usage, null)];
@@ -142,9 +144,9 @@ function latencyText(latency: LatencySummary): string {
     .join('  ');
 }
 
-function usageRows({ loadCores, server }: Usage, each: string | null): Row[] {
+function usageRows({ loadCores, server }: Usage, each: string | null): ReportRow[] {
   const hint = loadCores >= busyCores ? '; it may be what limits' : '';
-  const rows: Row[] = [['load', `${loadCores.toFixed(2)} processors${hint}`]];
+  const rows: ReportRow[] = [['load', `${loadCores.toFixed(2)} processors${hint}`]];
   if (server === undefined) return rows;
   const { cores, usEach, rssBytes } = server;
   const cost = each === null ? '' : `, ${Number(usEach.toPrecision(3))} µs per ${each}`;

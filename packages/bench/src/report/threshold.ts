@@ -1,5 +1,5 @@
 /** Conditions under which a run counts as failed: `p99>5ms`, `lost>0`, `received<100k`. */
-import type { Metrics } from './report.ts';
+import type { ReportMetrics } from './report.ts';
 
 export interface Threshold {
   /** The condition as the user wrote it. */
@@ -56,7 +56,10 @@ export function parseThreshold(text: string): Threshold {
  *
  * @throws RangeError when the run did not measure what it is about
  */
-export function isMet({ text, metric, operator, limit }: Threshold, metrics: Metrics): boolean {
+export function isMet(
+  { text, metric, operator, limit }: Threshold,
+  metrics: ReportMetrics,
+): boolean {
   const value = metrics.get(metric);
   if (value === undefined) throw new RangeError(`'${text}': this run has no ${metric}`);
   switch (operator) {

@@ -10,7 +10,7 @@ import type { Message } from '../message/message.ts';
 import { publishHeader } from '../message/publish-header.ts';
 import { StoredDelivery } from '../session/delivery.ts';
 import { makeRoom } from '../session/full-queue.ts';
-import { Outcome } from '../session/outcome.ts';
+import { OfferOutcome } from '../session/outcome.ts';
 import type { Outlet } from '../session/outlet.ts';
 import type { QueueOwner, SessionQueue } from '../session/session-queue.ts';
 import { DeliveryList } from './delivery-list.ts';
@@ -122,10 +122,10 @@ export class StoredQueue implements SessionQueue {
     retain: boolean,
     identifiers: Uint8Array | null,
     groupFilter: string | null,
-  ): Outcome {
-    if (!makeRoom(this.#session, message.size)) return Outcome.queueFull;
+  ): OfferOutcome {
+    if (!makeRoom(this.#session, message.size)) return OfferOutcome.queueFull;
     const isTaken = this.#ledger.store(message, qos, retain, identifiers, groupFilter);
-    return isTaken ? Outcome.accepted : Outcome.storageFull;
+    return isTaken ? OfferOutcome.accepted : OfferOutcome.storageFull;
   }
 
   /** Counts a message that is on its way to the disk. */
@@ -307,7 +307,10 @@ export class StoredQueue implements SessionQueue {
     this.#session.outbound.release(id);
     if (!isSent) {
       if (groupFilter === null || (isAgain && qos === 2)) {
-        this.#session.dropped(message, isAllowed ? Outcome.tooLarge : Outcome.unauthorized);
+        this.#session.dropped(
+          message,
+          isAllowed ? OfferOutcome.tooLarge : OfferOutcome.unauthorized,
+        );
       } else router.redeliver(message.copy(), groupFilter, this.#session, clock.wallMs());
     }
     this.release(delivery);

@@ -18,7 +18,7 @@ import {
   unstored,
 } from '../publishing/distribute.ts';
 import type { RefusalCause } from '../refusals/causes.ts';
-import type { OtherHomes, Verdict } from '../routing/other-homes.ts';
+import type { ForwardVerdict, OtherHomes } from '../routing/other-homes.ts';
 import type { Route } from '../routing/route.ts';
 import type { AckLevel } from '../settings/ack-level.ts';
 import type { QueueFullPolicy } from '../settings/queue-full-policy.ts';
@@ -249,7 +249,7 @@ function verdictOf(
   { phase, client }: Connection,
   message: Message,
   route: Route,
-): Verdict {
+): ForwardVerdict {
   // A hook has answered after the session moved away. The client resends the message there.
   const isStale = phase !== Phase.open && message.qos > 0 && !homes.serves(client.clientId);
   return isStale ? 'wait' : homes.verdict(message, route);

@@ -1,6 +1,6 @@
 /** Answers the questions that a broker's handlers have about the other homes. */
 import type { Message } from '../message/message.ts';
-import type { OtherHomes, RemoteWalk, Verdict } from '../routing/other-homes.ts';
+import type { ForwardVerdict, OtherHomes, RemoteWalk } from '../routing/other-homes.ts';
 import { isLocalTopic } from '../routing/reserved-topic.ts';
 import type { Route } from '../routing/route.ts';
 import { sharesOf } from '../shares/share-map.ts';
@@ -78,7 +78,7 @@ export class HomeRouting implements OtherHomes {
     return !table.isPaused && !table.hasFullQueue && table.unknown.length === 0;
   }
 
-  verdict(message: Message, route: Route): Verdict {
+  verdict(message: Message, route: Route): ForwardVerdict {
     return this.#forwarder.verdict(message, route);
   }
 

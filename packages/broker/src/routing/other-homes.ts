@@ -3,7 +3,7 @@ import type { Message } from '../message/message.ts';
 import type { Route } from './route.ts';
 
 /** `wait`: ask again after the next change. `refuse`: a queue is full and may stay so. */
-export type Verdict = 'go' | 'wait' | 'refuse';
+export type ForwardVerdict = 'go' | 'wait' | 'refuse';
 
 /**
  * One step of a search for retained messages. Null: no match yet. `loading`: a home will answer
@@ -42,7 +42,7 @@ export interface OtherHomes {
   ownKey(candidate: () => string): string;
   /** Whether QoS 1 and 2 messages may use the fast lane, which asks for no verdict. */
   takesRuns(): boolean;
-  verdict(message: Message, route: Route): Verdict;
+  verdict(message: Message, route: Route): ForwardVerdict;
   changed(): Promise<void>;
   /** Whether the pause of a move holds the message back. */
   isHeld(message: Pick<Message, 'qos' | 'retain' | 'topic'>): boolean;

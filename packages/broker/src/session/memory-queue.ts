@@ -7,7 +7,7 @@ import type { Message } from '../message/message.ts';
 import { publishHeader } from '../message/publish-header.ts';
 import { Delivery, DeliveryQueue } from './delivery.ts';
 import { makeRoom, reportFullQueue } from './full-queue.ts';
-import { Outcome } from './outcome.ts';
+import { OfferOutcome } from './outcome.ts';
 import type { Outlet } from './outlet.ts';
 import type { QueueOwner, SessionQueue } from './session-queue.ts';
 
@@ -56,7 +56,7 @@ export class MemoryQueue implements SessionQueue {
     retain: boolean,
     identifiers: Uint8Array | null,
     groupFilter: string | null,
-  ): Outcome {
+  ): OfferOutcome {
     const session = this.#session;
     const { outlet, outbound, context } = session;
     if (outlet !== null && session.takesMore) {
@@ -66,18 +66,18 @@ export class MemoryQueue implements SessionQueue {
       const packetId = qos === 0 ? 0 : outbound.send(qos, kept);
       const header = publishHeader(qos, retain, false);
       const isSent = this.#write(outlet, message, packetId, header, identifiers);
-      return isSent ? Outcome.accepted : Outcome.tooLarge;
+      return isSent ? OfferOutcome.accepted : OfferOutcome.tooLarge;
     }
     // At the total limit, dropping this session's older messages might not free any memory.
     if (!context.queued.hasRoomFor(message.size) && !context.queueGate.hasAdmitted(session)) {
       reportFullQueue(session);
-      return Outcome.queueFull;
+      return OfferOutcome.queueFull;
     }
-    if (!makeRoom(session, message.size)) return Outcome.queueFull;
+    if (!makeRoom(session, message.size)) return OfferOutcome.queueFull;
     this.#waiting ??= new DeliveryQueue(context.queued);
     this.#waiting.push(new Delivery(message, qos, retain, identifiers, groupFilter));
     if (message.expiresAtMs !== 0) session.expectExpiry(message.expiresAtMs);
-    return Outcome.accepted;
+    return OfferOutcome.accepted;
   }
 
   async oldest(): Promise<Message | undefined> {
@@ -103,14 +103,14 @@ export class MemoryQueue implements SessionQueue {
         continue;
       }
       if (!session.mayReceive(message)) {
-        this.#lost(delivery, Outcome.unauthorized);
+        this.#lost(delivery, OfferOutcome.unauthorized);
         continue;
       }
       const packetId =
         qos === 0 ? 0 : outbound.send(qos, this.#mustKeep(qos, groupFilter) ? delivery : undefined);
       const header = publishHeader(qos, retain, false);
       if (!this.#write(outlet, message, packetId, header, identifiers)) {
-        this.#lost(delivery, Outcome.tooLarge);
+        this.#lost(delivery, OfferOutcome.tooLarge);
       }
     }
   }
@@ -129,12 +129,12 @@ export class MemoryQueue implements SessionQueue {
       const isBegun = qos === 2;
       if (!session.mayReceive(message)) {
         outbound.release(id);
-        this.#lost(delivery, Outcome.unauthorized, isBegun);
+        this.#lost(delivery, OfferOutcome.unauthorized, isBegun);
         continue;
       }
       const header = publishHeader(qos, retain, true);
       if (!this.#write(outlet, message, id, header, identifiers)) {
-        this.#lost(delivery, Outcome.tooLarge, isBegun);
+        this.#lost(delivery, OfferOutcome.tooLarge, isBegun);
       }
     }
     return true;
@@ -188,7 +188,7 @@ export class MemoryQueue implements SessionQueue {
    * Drops an undeliverable message. Another member may get it, unless QoS 2 has begun.
    * [MQTT-3.1.2-25]
    */
-  #lost({ message, groupFilter }: Delivery, outcome: Outcome, isBegun = false): void {
+  #lost({ message, groupFilter }: Delivery, outcome: OfferOutcome, isBegun = false): void {
     const { router, clock } = this.#session.context;
     if (groupFilter === null || isBegun) this.#session.dropped(message, outcome);
     else router.redeliver(message, groupFilter, this.#session, clock.wallMs());

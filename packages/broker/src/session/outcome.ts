@@ -2,7 +2,7 @@
 import type { Metrics } from '../metrics/metrics.ts';
 import type { RefusalCause } from '../refusals/causes.ts';
 
-export const Outcome = {
+export const OfferOutcome = {
   /** Sent or queued. */
   accepted: 0,
   away: 1,
@@ -12,22 +12,22 @@ export const Outcome = {
   storageFull: 5,
   unauthorized: 6,
 } as const;
-export type Outcome = (typeof Outcome)[keyof typeof Outcome];
+export type OfferOutcome = (typeof OfferOutcome)[keyof typeof OfferOutcome];
 
 /** The cause under which the operator sees a drop. */
-export const dropCauses: Partial<Record<Outcome, RefusalCause>> = {
-  [Outcome.slowClient]: 'slow_client',
-  [Outcome.tooLarge]: 'packet_size',
-  [Outcome.queueFull]: 'queue_full',
-  [Outcome.storageFull]: 'storage_full',
-  [Outcome.unauthorized]: 'not_authorized',
+export const dropCauses: Partial<Record<OfferOutcome, RefusalCause>> = {
+  [OfferOutcome.slowClient]: 'slow_client',
+  [OfferOutcome.tooLarge]: 'packet_size',
+  [OfferOutcome.queueFull]: 'queue_full',
+  [OfferOutcome.storageFull]: 'storage_full',
+  [OfferOutcome.unauthorized]: 'not_authorized',
 };
 
 /** Counts a dropped message. QoS 0 for an offline client does not count as a drop. */
-export function countDrop(metrics: Metrics, outcome: Outcome): void {
-  if (outcome === Outcome.slowClient) metrics.messagesDroppedSlowClient += 1;
-  else if (outcome === Outcome.tooLarge) metrics.messagesDroppedTooLarge += 1;
-  else if (outcome === Outcome.queueFull) metrics.messagesDroppedQueueFull += 1;
-  else if (outcome === Outcome.storageFull) metrics.messagesDroppedStorageFull += 1;
-  else if (outcome === Outcome.unauthorized) metrics.messagesDroppedUnauthorized += 1;
+export function countDrop(metrics: Metrics, outcome: OfferOutcome): void {
+  if (outcome === OfferOutcome.slowClient) metrics.messagesDroppedSlowClient += 1;
+  else if (outcome === OfferOutcome.tooLarge) metrics.messagesDroppedTooLarge += 1;
+  else if (outcome === OfferOutcome.queueFull) metrics.messagesDroppedQueueFull += 1;
+  else if (outcome === OfferOutcome.storageFull) metrics.messagesDroppedStorageFull += 1;
+  else if (outcome === OfferOutcome.unauthorized) metrics.messagesDroppedUnauthorized += 1;
 }

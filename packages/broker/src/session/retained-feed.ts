@@ -13,7 +13,7 @@ import type { Retained } from '../retained/retained.ts';
 import type { OtherHomes, RetainedWalk, WalkStep } from '../routing/other-homes.ts';
 import type { Subscription } from '../routing/subscription.ts';
 import { hasControlCharacter } from '../routing/topic-text.ts';
-import { Outcome } from './outcome.ts';
+import { OfferOutcome } from './outcome.ts';
 import type { Outlet } from './outlet.ts';
 import type { SessionQueue } from './session-queue.ts';
 import type { SessionStore } from './session-store.ts';
@@ -46,8 +46,8 @@ interface FeedOwner {
   readonly durable: SessionStore | null;
   readonly subscriptions: SubscriptionSet;
   readonly takesMore: boolean;
-  takeFed(message: Message, qos: QoS, retain: boolean, subscription: Subscription): Outcome;
-  dropped(message: Message, outcome: Outcome): void;
+  takeFed(message: Message, qos: QoS, retain: boolean, subscription: Subscription): OfferOutcome;
+  dropped(message: Message, outcome: OfferOutcome): void;
   advanceRetained(): void;
 }
 
@@ -185,11 +185,11 @@ export class RetainedFeed {
     const isStored = qos > 0 && subscription.isStored;
     if (isStored && !session.queue.hasRoomFor(message.size)) return false;
     const outcome = session.takeFed(message, qos, true, subscription);
-    if (outcome === Outcome.storageFull) {
+    if (outcome === OfferOutcome.storageFull) {
       void durability!.room(this).then(() => session.advanceRetained());
       return false;
     }
-    if (outcome !== Outcome.accepted) session.dropped(message, outcome);
+    if (outcome !== OfferOutcome.accepted) session.dropped(message, outcome);
     else if (isStored) this.#continueAfterSync(message.size);
     return true;
   }

@@ -7,7 +7,7 @@ import type { Message } from '../message/message.ts';
 import { publishHeader } from '../message/publish-header.ts';
 import type { Subscription } from '../routing/subscription.ts';
 import { Delivery } from './delivery.ts';
-import { Outcome } from './outcome.ts';
+import { OfferOutcome } from './outcome.ts';
 import type { QueueOwner } from './session-queue.ts';
 import type { SessionStore } from './session-store.ts';
 
@@ -105,32 +105,33 @@ export class SessionFeeds {
    * Sends a message without keeping it or `properties`. {@link takes} must hold.
    * @param properties encoded properties that follow the message's own
    */
-  sendOnce(message: Message, qos: QoS, retain: boolean, properties: Uint8Array): Outcome {
+  sendOnce(message: Message, qos: QoS, retain: boolean, properties: Uint8Array): OfferOutcome {
     const session = this.#session;
-    if (!session.mayReceive(message)) return Outcome.unauthorized;
+    if (!session.mayReceive(message)) return OfferOutcome.unauthorized;
     const packetId = qos === 0 ? 0 : session.outbound.send(1);
     const header = publishHeader(qos, retain, false);
-    if (session.outlet!.publish(message, header, packetId, properties)) return Outcome.accepted;
+    if (session.outlet!.publish(message, header, packetId, properties))
+      return OfferOutcome.accepted;
     if (packetId !== 0) session.outbound.release(packetId);
-    return Outcome.tooLarge;
+    return OfferOutcome.tooLarge;
   }
 
   /** Sends a job with QoS 1, for which {@link takes} must hold. `onAnswer` gets PUBACK's code. */
-  sendJob(message: Message, identifiers: Uint8Array | null, onAnswer: OnAnswer): Outcome {
+  sendJob(message: Message, identifiers: Uint8Array | null, onAnswer: OnAnswer): OfferOutcome {
     const { durable, queue, outbound, outlet } = this.#session;
     if (durable !== null) {
       const number = queue.added;
       const outcome = queue.take(message, 1, false, identifiers, null);
-      if (outcome === Outcome.accepted) this.#answers.set(number, onAnswer);
+      if (outcome === OfferOutcome.accepted) this.#answers.set(number, onAnswer);
       return outcome;
     }
     const packetId = outbound.send(1, new Delivery(message, 1, false, identifiers));
     if (!outlet!.publish(message, publishHeader(1, false, false), packetId, identifiers)) {
       outbound.release(packetId);
-      return Outcome.tooLarge;
+      return OfferOutcome.tooLarge;
     }
     this.#answers.set(packetId, onAnswer);
-    return Outcome.accepted;
+    return OfferOutcome.accepted;
   }
 
   /** @param key the delivery's number in a stored session, else its packet identifier */

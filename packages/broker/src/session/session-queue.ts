@@ -20,7 +20,7 @@ import type { Limits } from '../settings/limits.ts';
 import type { QueueFullPolicy } from '../settings/queue-full-policy.ts';
 import type { TimerWheel } from '../time/timer-wheel.ts';
 import type { Delivery, QueueTotal, StoredDelivery } from './delivery.ts';
-import type { Outcome } from './outcome.ts';
+import type { OfferOutcome } from './outcome.ts';
 import type { Outlet } from './outlet.ts';
 
 export interface QueueContext {
@@ -50,7 +50,7 @@ export interface QueueOwner extends SharedReceiver {
   readonly takesMore: boolean;
   readonly ownLimits: OwnLimits | null;
   recordDrop(cause: RefusalCause, topic: string): void;
-  dropped(message: Message, outcome: Outcome): void;
+  dropped(message: Message, outcome: OfferOutcome): void;
   mayReceive(message: Message): boolean;
   /** A queued message expires at this steady time. */
   expectExpiry(expiresAtMs: number): void;
@@ -79,7 +79,7 @@ export interface SessionQueue {
     retain: boolean,
     identifiers: Uint8Array | null,
     groupFilter: string | null,
-  ): Outcome;
+  ): OfferOutcome;
   /** The oldest queued message; undefined if there is none that {@link dropOldest} could drop. */
   oldest(): Promise<Message | undefined>;
   /** Drops the oldest queued message. @returns false if there is none to drop */

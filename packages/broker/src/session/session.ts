@@ -18,7 +18,7 @@ import type { Delivery, StoredDelivery } from './delivery.ts';
 import type { Departure } from './departure.ts';
 import { reportFullQueue } from './full-queue.ts';
 import { MemoryQueue } from './memory-queue.ts';
-import { countDrop, dropCauses, Outcome } from './outcome.ts';
+import { countDrop, dropCauses, OfferOutcome } from './outcome.ts';
 import type { Outlet } from './outlet.ts';
 import { QueueExpiry } from './queue-expiry.ts';
 import { RetainedFeed } from './retained-feed.ts';
@@ -234,11 +234,11 @@ export class Session extends Deadline implements SharedReceiver, QueueOwner {
     const qos = message.qos < terms.qos ? message.qos : terms.qos;
     const retain = terms.retainAsPublished && message.retain;
     const outcome = this.#take(message, qos, retain, terms.identifiers, null);
-    if (outcome !== Outcome.accepted) this.dropped(message, outcome);
+    if (outcome !== OfferOutcome.accepted) this.dropped(message, outcome);
   }
 
   /** Counts and records a message that this client misses. */
-  dropped(message: Message, outcome: Outcome): void {
+  dropped(message: Message, outcome: OfferOutcome): void {
     countDrop(this.context.metrics, outcome);
     const cause = dropCauses[outcome];
     if (cause !== undefined) this.recordDrop(cause, message.topic);
@@ -294,7 +294,9 @@ export class Session extends Deadline implements SharedReceiver, QueueOwner {
     const retain = member.retainAsPublished && message.retain;
     // Members that found this out only when sending would pass the message round for ever.
     if (this.outlet?.fits?.(message, qos, member.identifiers) === false) return false;
-    return this.#take(message, qos, retain, member.identifiers, member.filter) === Outcome.accepted;
+    return (
+      this.#take(message, qos, retain, member.identifiers, member.filter) === OfferOutcome.accepted
+    );
   }
 
   takePacket(packet: PublishRun, member: DeliveryTerms): boolean {
@@ -302,7 +304,12 @@ export class Session extends Deadline implements SharedReceiver, QueueOwner {
   }
 
   /** Offers a retained message, or one from a feed, to a subscription. The caller counts a drop. */
-  takeFed(message: Message, qos: QoS, retain: boolean, { identifiers }: Subscription): Outcome {
+  takeFed(
+    message: Message,
+    qos: QoS,
+    retain: boolean,
+    { identifiers }: Subscription,
+  ): OfferOutcome {
     return this.#take(message, qos, retain, identifiers, null);
   }
 
@@ -312,28 +319,28 @@ export class Session extends Deadline implements SharedReceiver, QueueOwner {
     retain: boolean,
     identifiers: Uint8Array | null,
     groupFilter: string | null,
-  ): Outcome {
+  ): OfferOutcome {
     const { outlet } = this;
     if (this.#withdrawn !== null) this.forgetWithdrawn();
-    if (!this.mayReceive(message)) return Outcome.unauthorized;
+    if (!this.mayReceive(message)) return OfferOutcome.unauthorized;
     if (qos > 0) return this.queue.take(message, qos, retain, identifiers, groupFilter);
     if ((outlet === null || this.#isCatchingUp) && this.#queuesQos0()) {
       // QoS 0 never evicts a message that was acknowledged.
-      if (!this.queue.hasRoomFor(message.size)) return Outcome.queueFull;
+      if (!this.queue.hasRoomFor(message.size)) return OfferOutcome.queueFull;
       return this.queue.take(message, 0, retain, identifiers, groupFilter);
     }
-    if (outlet === null) return Outcome.away;
+    if (outlet === null) return OfferOutcome.away;
     if (this.#wills !== null && this.#mustFollowWill(message)) {
-      if (!this.#wills.hasSpareRoom(message.size)) return Outcome.slowClient;
+      if (!this.#wills.hasSpareRoom(message.size)) return OfferOutcome.slowClient;
       const outcome = this.queue.take(message, 0, retain, identifiers, groupFilter);
       this.#wills.extend();
       this.#wills.topics.add(message.topic);
       return outcome;
     }
-    if (outlet.isFull) return Outcome.slowClient;
+    if (outlet.isFull) return OfferOutcome.slowClient;
     const header = publishHeader(0, retain, false);
-    if (!outlet.publish(message, header, 0, identifiers)) return Outcome.tooLarge;
-    return Outcome.accepted;
+    if (!outlet.publish(message, header, 0, identifiers)) return OfferOutcome.tooLarge;
+    return OfferOutcome.accepted;
   }
 
   /** Notes a will that was just delivered, if it waits for more than the disk. */

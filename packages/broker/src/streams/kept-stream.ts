@@ -5,7 +5,7 @@
 import type { QueueReader, ReaderOwner } from '../reader/queue-reader.ts';
 import { jumpMinMs, type SteadyClock } from '../time/steady-clock.ts';
 import { OldestTime } from './oldest-time.ts';
-import type { Located, Page, Position } from './store-port.ts';
+import type { Located, StreamPage, StreamPosition } from './store-port.ts';
 import type { StreamOptions } from './stream-options.ts';
 import type { StreamInfo } from './stream-types.ts';
 import { TopicIndex } from './topic-index.ts';
@@ -63,7 +63,7 @@ export class KeptStream implements ReaderOwner {
   }
 
   /** Turns a position into an exact one of this stream; by default the one after the newest message. */
-  async locate(wanted?: Position): Promise<Located> {
+  async locate(wanted?: StreamPosition): Promise<Located> {
     await this.reader.flush();
     const end = this.reader.lastNumber;
     const streamId = this.#id;
@@ -84,7 +84,7 @@ export class KeptStream implements ReaderOwner {
   }
 
   /** Whether a position is one of an earlier stream, or of messages that a restore has undone. */
-  async #isLost({ streamId, after, fromMs, atMs }: Position): Promise<boolean> {
+  async #isLost({ streamId, after, fromMs, atMs }: StreamPosition): Promise<boolean> {
     if (streamId !== 0 && streamId !== this.#id) return true;
     // A bare offset may lie in the future.
     if (fromMs !== 0 || (streamId === 0 && !atMs)) return false;
@@ -137,7 +137,7 @@ export class KeptStream implements ReaderOwner {
   }
 
   /** The messages after a position. Waits once for an arrival, and is null if there are still none. */
-  async read(position: Position): Promise<Page | null> {
+  async read(position: StreamPosition): Promise<StreamPage | null> {
     const { lastNumber } = this.reader;
     const page = await this.#page(position);
     if (page !== null) return page;
@@ -183,7 +183,12 @@ export class KeptStream implements ReaderOwner {
     };
   }
 
-  async #page({ streamId, after, fromMs, lastValuesUpTo = 0 }: Position): Promise<Page | null> {
+  async #page({
+    streamId,
+    after,
+    fromMs,
+    lastValuesUpTo = 0,
+  }: StreamPosition): Promise<StreamPage | null> {
     const isKnown = streamId === 0 || streamId === this.#id;
     const isExact = isKnown && fromMs === 0;
     const { lastNumber } = this.reader;

@@ -1,15 +1,15 @@
 /** Fetches pages of streams for the subscribers of one home. Those at the same place share a fetch. */
 import type { UserProperty } from '@godwit/protocol';
 import type { Message } from '../message/message.ts';
-import type { Page, Position, StorePort } from './store-port.ts';
+import type { StorePort, StreamPage, StreamPosition } from './store-port.ts';
 import { mayHaveGapProperty, viewAt, withProperties } from './stored-packet.ts';
 
 /** A page whose messages are built once for all its subscribers. */
 export class SharedPage {
-  readonly page: Page;
+  readonly page: StreamPage;
   readonly #messages: (Message | undefined)[];
 
-  constructor(page: Page) {
+  constructor(page: StreamPage) {
     this.page = page;
     this.#messages = new Array(page.ends.length);
   }
@@ -54,7 +54,7 @@ export class PageSource {
   }
 
   /** Never rejects. Null: there is nothing yet, and the caller asks again. */
-  fetch(name: string, position: Position): Promise<SharedPage | null> {
+  fetch(name: string, position: StreamPosition): Promise<SharedPage | null> {
     if (this.#isPaused) return new Promise(() => {});
     const key = `${name}/${position.streamId}/${position.after}/${position.fromMs}/${position.lastValuesUpTo}`;
     let fetched = this.#fetches.get(key);

@@ -9,10 +9,10 @@ import {
 } from '@godwit/protocol';
 import type { Message } from '../message/message.ts';
 import type { Subscription } from '../routing/subscription.ts';
-import { Outcome } from '../session/outcome.ts';
+import { OfferOutcome } from '../session/outcome.ts';
 import type { Session } from '../session/session.ts';
 import { type Feed, neverAnswered } from '../session/session-feeds.ts';
-import type { Attempt, Join, Offer, Result } from './store-port.ts';
+import type { JobAttempt, Join, Offer, Result } from './store-port.ts';
 import { viewOf, withProperties } from './stored-packet.ts';
 import type { QueueOptions } from './stream-options.ts';
 import type { LinkedWorker, WorkerLink } from './worker-link.ts';
@@ -61,7 +61,7 @@ export class QueueFeed implements Feed, LinkedWorker {
   /** Jobs that wait for room in the session's window. */
   #unsent: Offer[] = [];
   /** Unanswered jobs. A stored session sends them again, so they outlast a connection. */
-  readonly #sent = new Set<Attempt>();
+  readonly #sent = new Set<JobAttempt>();
   #question: Question | null = null;
   #waitsForSuback = false;
   /** The subscription has ended. The worker gets no more jobs, but may answer those that it has. */
@@ -203,8 +203,8 @@ export class QueueFeed implements Feed, LinkedWorker {
     const message = withProperties(viewOf(packet), added, expirySeconds);
     const mayTake = this.#mayTake(offer, message.topic);
     if (mayTake === null) return false;
-    let outcome = mayTake ? this.#obstacle(message) : Outcome.unauthorized;
-    if (outcome === Outcome.accepted) {
+    let outcome = mayTake ? this.#obstacle(message) : OfferOutcome.unauthorized;
+    if (outcome === OfferOutcome.accepted) {
       const onAnswer = (code: number, properties?: AcknowledgementPacket['properties']): void =>
         this.#answer(attempt, resultOf(code, properties));
       // The job counts as sent first, because sending can end the connection.
@@ -214,9 +214,9 @@ export class QueueFeed implements Feed, LinkedWorker {
           ? session.takeFed(message, 0, false, subscription)
           : session.feeds!.sendJob(message, identifiers, onAnswer);
     }
-    if (outcome === Outcome.unauthorized) this.#answer(attempt, 'withheld');
-    else if (outcome === Outcome.tooLarge) this.#answer(attempt, tooLarge);
-    else if (outcome !== Outcome.accepted) {
+    if (outcome === OfferOutcome.unauthorized) this.#answer(attempt, 'withheld');
+    else if (outcome === OfferOutcome.tooLarge) this.#answer(attempt, tooLarge);
+    else if (outcome !== OfferOutcome.accepted) {
       this.#sent.delete(attempt);
       return false;
     } else if (qos === 0) this.#answer(attempt, 'done');
@@ -243,15 +243,15 @@ export class QueueFeed implements Feed, LinkedWorker {
   }
 
   /** A stored session would find these out only later, and drop the job without a word. */
-  #obstacle(message: Message): Outcome {
+  #obstacle(message: Message): OfferOutcome {
     const { receiver: session, identifiers, qos } = this.#subscription;
-    if (!session.mayReceive(message)) return Outcome.unauthorized;
-    if (session.outlet!.fits?.(message, qos, identifiers) === false) return Outcome.tooLarge;
+    if (!session.mayReceive(message)) return OfferOutcome.unauthorized;
+    if (session.outlet!.fits?.(message, qos, identifiers) === false) return OfferOutcome.tooLarge;
     const mustWait = session.queue.length > 0 && !session.hasRoomFor(message.size);
-    return mustWait ? Outcome.queueFull : Outcome.accepted;
+    return mustWait ? OfferOutcome.queueFull : OfferOutcome.accepted;
   }
 
-  #answer(attempt: Attempt, result: Result): void {
+  #answer(attempt: JobAttempt, result: Result): void {
     const { queueId, number } = attempt;
     this.#sent.delete(attempt);
     // The present worker took over the slots of the jobs that an earlier connection left.

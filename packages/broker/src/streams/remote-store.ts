@@ -2,7 +2,7 @@
 import type { MeshHome } from '../mesh/mesh-home.ts';
 import { readParcel, writeParcel } from '../mesh/wire/frames.ts';
 import type { Mesh } from '../shares/mesh-types.ts';
-import type { Located, Offer, Page, StorePort } from './store-port.ts';
+import type { Located, Offer, StorePort, StreamPage } from './store-port.ts';
 
 const service = '$streams';
 /** A subscriber waits this long for SUBACK at most, if the stream store is silent. */
@@ -12,7 +12,7 @@ type Call = {
   [Name in keyof StorePort]: [Name, ...Parameters<StorePort[Name]>];
 }[keyof StorePort];
 
-type PageHead = Pick<Page, 'streamId' | 'filter' | 'first' | 'skipped'>;
+type PageHead = Pick<StreamPage, 'streamId' | 'filter' | 'first' | 'skipped'>;
 
 /** The port of a home that does not run the stream store. */
 export function remoteStore(mesh: Mesh, home: string): StorePort {
@@ -69,7 +69,7 @@ export function serveStore(mesh: MeshHome, portFor: (home: string) => StorePort)
   });
 }
 
-function pageParcel(page: Page | null): Uint8Array {
+function pageParcel(page: StreamPage | null): Uint8Array {
   if (page === null) return writeParcel(null);
   const { bytes, ends, timesMs, ...head } = page;
   const blocks = [bytes, ends, timesMs].map(

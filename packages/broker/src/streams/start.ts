@@ -1,5 +1,5 @@
 /** Reads the place in a stream that a subscriber or an operator names. */
-import type { Position } from './store-port.ts';
+import type { StreamPosition } from './store-port.ts';
 
 export type Start = 'earliest' | 'latest' | { offset: number } | { timeMs: number };
 
@@ -33,12 +33,12 @@ export function parseStart(text: string, nowMs: number): Start | null {
 }
 
 /** A position as a subscriber sees it: `STREAM:OFFSET:TIME`. Before its offset is known, both others are 0. */
-export function positionText({ streamId, after, fromMs, atMs = 0 }: Position): string {
+export function positionText({ streamId, after, fromMs, atMs = 0 }: StreamPosition): string {
   return fromMs === 0 ? `${streamId}:${after}:${atMs}` : `0:0:${fromMs}`;
 }
 
 /** @returns null if `text` is no {@link positionText} */
-export function parsePosition(text: string): Position | null {
+export function parsePosition(text: string): StreamPosition | null {
   if (!/^\d{1,15}:\d{1,15}:\d{1,15}$/.test(text)) return null;
   const [streamId, after, timeMs] = text.split(':').map(Number);
   if (streamId === 0 && after === 0) return { streamId, after, fromMs: timeMs };

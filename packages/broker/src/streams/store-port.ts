@@ -5,7 +5,7 @@
 import type { ReadBatch } from '../reader/reader.ts';
 
 /** A reader's place in a stream. */
-export interface Position {
+export interface StreamPosition {
   /** Tells the stream from an earlier one of the same name; 0 until the reader has met it. */
   readonly streamId: number;
   /** The offset of the last message that the reader has passed. */
@@ -19,7 +19,7 @@ export interface Position {
 }
 
 /** A position that the stream store has checked. An older version gives its newest position instead. */
-export interface Located extends Position {
+export interface Located extends StreamPosition {
   /** The offset of the newest message. An older version sends none. */
   readonly end?: number;
   /** Retention has deleted all messages, and this many of them came after the wanted position. */
@@ -29,7 +29,7 @@ export interface Located extends Position {
 }
 
 /** Consecutive messages of a stream. */
-export interface Page extends Pick<ReadBatch, 'bytes' | 'ends' | 'timesMs'> {
+export interface StreamPage extends Pick<ReadBatch, 'bytes' | 'ends' | 'timesMs'> {
   readonly streamId: number;
   /** The stream's present filter. A home of an older version sends none. */
   readonly filter?: string | undefined;
@@ -43,7 +43,7 @@ export interface Page extends Pick<ReadBatch, 'bytes' | 'ends' | 'timesMs'> {
 export type ReaderReport = readonly (readonly [name: string, readers: number, after: number])[];
 
 /** One attempt at a job. */
-export interface Attempt {
+export interface JobAttempt {
   /** The worker's number on its home. */
   readonly worker: number;
   /** Tells the queue from an earlier one of the same name. */
@@ -54,7 +54,7 @@ export interface Attempt {
   readonly attempt: number;
 }
 
-export interface Offer extends Attempt {
+export interface Offer extends JobAttempt {
   /** What is left of the job's Message Expiry Interval; null if it has none. */
   readonly expirySeconds: number | null;
   readonly packet: Uint8Array;
@@ -100,14 +100,14 @@ export interface Leave {
 export type WorkerEvent =
   | Join
   | Leave
-  | ({ kind: 'answer'; queue: string; result: Result } & Attempt);
+  | ({ kind: 'answer'; queue: string; result: Result } & JobAttempt);
 
 /** All calls reject while the stream store cannot be reached, or does not have the stream. */
 export interface StorePort {
   /** Checks and resolves the `wanted` position; by default the one after the newest message. */
-  latest(name: string, wanted?: Position): Promise<Located>;
+  latest(name: string, wanted?: StreamPosition): Promise<Located>;
   /** Waits for the messages after a position. Null if none came for some seconds. */
-  read(name: string, position: Position): Promise<Page | null>;
+  read(name: string, position: StreamPosition): Promise<StreamPage | null>;
   report(report: ReaderReport): Promise<void>;
   /**
    * Passes on what the asking home's workers did.

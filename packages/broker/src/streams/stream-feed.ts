@@ -9,13 +9,13 @@ import { Message } from '../message/message.ts';
 import { publishHeader } from '../message/publish-header.ts';
 import type { Subscription } from '../routing/subscription.ts';
 import { hasControlCharacter } from '../routing/topic-text.ts';
-import { Outcome } from '../session/outcome.ts';
+import { OfferOutcome } from '../session/outcome.ts';
 import type { Session } from '../session/session.ts';
 import type { Feed } from '../session/session-feeds.ts';
 import type { PageSource, SharedPage } from './page-source.ts';
 import { placeProperties } from './place-properties.ts';
 import { positionText } from './start.ts';
-import type { Position } from './store-port.ts';
+import type { StreamPosition } from './store-port.ts';
 import { matches, mayHaveUserProperties, viewAt } from './stored-packet.ts';
 
 /** Messages that are sent before other clients get their turn. One that is left out counts 1/8. */
@@ -25,7 +25,7 @@ const stepsAtOnce = 256;
 const passing = new Message('passing');
 
 /** What a subscription's record keeps of its feed. */
-export interface StreamState extends Position {
+export interface StreamState extends StreamPosition {
   /** The filter of the messages, as it was authorized. */
   readonly topics: string;
   /** Set if the subscription has no filter of its own, so that `topics` follows the stream's filter. */
@@ -123,7 +123,7 @@ export class StreamFeed implements Feed {
     return JSON.stringify({ ...this.stored, ...this.position });
   }
 
-  get position(): Position & Pick<StreamState, 'isReset' | 'skipped'> {
+  get position(): StreamPosition & Pick<StreamState, 'isReset' | 'skipped'> {
     const { lastValuesUpTo = 0 } = this.stored;
     return {
       streamId: this.#streamId,
@@ -284,17 +284,17 @@ export class StreamFeed implements Feed {
       passing.forget();
     }
     if (session.context.refusesControlCharacters && hasControlCharacter(message.topic)) return true;
-    let outcome: Outcome;
+    let outcome: OfferOutcome;
     if (isPlain) {
       const { timesMs, first } = shared.page;
       const properties = placeProperties(timesMs[i], first + i, identifiers);
       outcome = feeds.sendOnce(message, qos, retain, properties);
     } else if (session.queue.length > 0 && !session.hasRoomFor(message.size)) return false;
     else outcome = session.takeFed(message, qos, retain, subscription);
-    if (outcome === Outcome.accepted) {
+    if (outcome === OfferOutcome.accepted) {
       this.#skipped = 0;
       this.#isReset = false;
-    } else if (outcome === Outcome.tooLarge || outcome === Outcome.unauthorized) {
+    } else if (outcome === OfferOutcome.tooLarge || outcome === OfferOutcome.unauthorized) {
       session.dropped(message, outcome);
     } else return false;
     return true;

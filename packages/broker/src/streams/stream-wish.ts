@@ -1,7 +1,7 @@
 /** Reads where a SUBSCRIBE wants to begin and end in a stream, and has the stream store resolve it. */
 import type { UserProperty } from '@godwit/protocol';
 import { parsePosition, parseStart, positionText, startForms } from './start.ts';
-import type { Located, Position, StorePort } from './store-port.ts';
+import type { Located, StorePort, StreamPosition } from './store-port.ts';
 
 /** `now` is the newest message at the time of the SUBSCRIBE. */
 type End = number | 'now' | undefined;
@@ -10,7 +10,7 @@ export interface StreamWish {
   /** The start in the client's words; undefined if it has named none. */
   readonly start: string | undefined;
   /** Undefined for the position after the newest message. */
-  readonly position: Position | undefined;
+  readonly position: StreamPosition | undefined;
   readonly until: End;
   readonly lastValues: End;
 }
@@ -43,7 +43,7 @@ export function streamWish(
   if (resumed) return { start: positionText(resumed), position: resumed, until, lastValues };
   const place = parseStart(start ?? (lastValues === undefined ? 'latest' : 'earliest'), nowMs);
   if (place === null) return `the start must be one of: ${startForms}`;
-  let position: Position | undefined;
+  let position: StreamPosition | undefined;
   if (place === 'earliest') position = since(0);
   else if (place === 'latest') position = undefined;
   else if ('timeMs' in place) position = since(place.timeMs);
@@ -64,6 +64,6 @@ export async function locate(
   return position ?? since(nowMs);
 }
 
-function since(timeMs: number): Position {
+function since(timeMs: number): StreamPosition {
   return { streamId: 0, after: 0, fromMs: Math.max(1, Math.floor(timeMs)) };
 }

@@ -13,7 +13,7 @@ import {
 } from '@godwit/server/cluster';
 import { shellWord } from '../run-program.ts';
 import { isRoot } from '../service-user/service-user.ts';
-import type { Place } from '../setup/plan.ts';
+import type { SetupPlace } from '../setup/plan.ts';
 import { UsageError } from '../usage-error.ts';
 
 const serviceConfig = '/etc/godwit/godwit.toml';
@@ -25,7 +25,7 @@ export interface PlaceFlags {
   readonly dataDir?: string;
 }
 
-export interface MachinePlace extends Place {
+export interface MachinePlace extends SetupPlace {
   /** Undefined while there is no configuration file. */
   readonly config: Config | undefined;
   readonly machine: MachineFolder;

@@ -52,7 +52,7 @@ export function queryOf(values: CtlValues): Query {
   return Object.fromEntries(texts.map(([name, value]) => [name, String(value)]));
 }
 
-export interface Page {
+export interface RowPage {
   readonly items: readonly Row[];
   readonly next?: number | null;
   readonly missingHomes?: readonly number[];
@@ -68,8 +68,8 @@ export async function readList(
   path: string,
   query: Query,
   { all }: CtlValues,
-): Promise<Page> {
-  if (all === undefined) return (await api.call('GET', path, query)) as Page;
+): Promise<RowPage> {
+  if (all === undefined) return (await api.call('GET', path, query)) as RowPage;
   const hasCursor = query.sort === undefined && !withoutCursor.includes(path);
   const items: Row[] = [];
   const missing = new Set<number>();
@@ -79,7 +79,7 @@ export async function readList(
       limit: '1000',
       ...query,
       ...position,
-    })) as Page;
+    })) as RowPage;
     items.push(...page.items);
     for (const home of page.missingHomes ?? []) missing.add(home);
     if (typeof page.next !== 'number')

@@ -41,7 +41,7 @@ export interface Login {
 }
 
 /** Where setup puts its files. */
-export interface Place {
+export interface SetupPlace {
   readonly isService: boolean;
   readonly root: string;
   readonly folder: string;
@@ -50,7 +50,7 @@ export interface Place {
 }
 
 /** The plan for a new broker. */
-export interface Plan extends Place {
+export interface Plan extends SetupPlace {
   readonly host: string;
   readonly port: number;
   /** The port of a second listener, without TLS. */
@@ -64,7 +64,7 @@ export interface Plan extends Place {
 }
 
 /** The plan for a broker that takes over from Mosquitto. */
-export interface Takeover extends Place {
+export interface Takeover extends SetupPlace {
   readonly mosquittoConf: string;
   /** The administrator's login for the dashboard. */
   readonly login: Login | undefined;
@@ -193,7 +193,7 @@ async function choosePlainPort(
   return plain === true ? usualPlainPort : plain || undefined;
 }
 
-async function choosePlace(flags: SetupFlags): Promise<Place> {
+async function choosePlace(flags: SetupFlags): Promise<SetupPlace> {
   const root = resolve(flags.root);
   const usual = process.getuid?.() === 0 && existsSync(join(root, 'run/systemd/system'));
   const isService =

@@ -13,24 +13,24 @@ import { join } from 'node:path';
 import { runProgram } from '../run-program.ts';
 import { asUser, type ServiceUser } from '../service-user/service-user.ts';
 import { UsageError } from '../usage-error.ts';
-import type { Place } from './plan.ts';
+import type { SetupPlace } from './plan.ts';
 import type { Rollback } from './rollback.ts';
 
 const unit = 'godwit.service';
 const unitFolders = ['etc/systemd/system', 'lib/systemd/system', 'usr/lib/systemd/system'];
 
 /** Whether setup starts and stops this machine's services, as opposed to only writing files. */
-export const isLive = ({ isService, root }: Place): boolean => isService && root === '/';
+export const isLive = ({ isService, root }: SetupPlace): boolean => isService && root === '/';
 
 /** @throws UsageError if no service can be installed */
-export function checkService(place: Place): void {
+export function checkService(place: SetupPlace): void {
   if (process.getuid?.() !== 0) throw new UsageError('installing a service needs root; use sudo');
   if (isLive(place) && !existsSync('/run/systemd/system'))
     throw new UsageError('systemd is not running; use --no-service');
 }
 
 /** Creates the service's user, and a folder that passes the user's group on to new files. */
-export function createServiceUser({ root, folder }: Place): ServiceUser {
+export function createServiceUser({ root, folder }: SetupPlace): ServiceUser {
   runProgram(
     'systemd-sysusers',
     [`--root=${root}`, '-'],
@@ -55,7 +55,7 @@ export function shareWithService(files: readonly string[], { gid }: ServiceUser)
 
 /** Enables the service. An existing unit, such as Debian's, is kept. */
 export async function installService(
-  place: Place,
+  place: SetupPlace,
   user: ServiceUser,
   rollback: Rollback,
 ): Promise<void> {

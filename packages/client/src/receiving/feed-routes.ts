@@ -14,7 +14,7 @@ interface FeedRoute {
 }
 
 /** A reader's place: the stream's identifier, and the offset and time of the last message. */
-export type Position = readonly [streamId: number, offset: number, timeMs: number];
+export type ReaderPosition = readonly [streamId: number, offset: number, timeMs: number];
 
 /** The values of the user properties with this name. */
 export function valuesOf(properties: UserProperties | undefined, wanted: string): string[] {
@@ -26,13 +26,13 @@ export function lastNumber(properties: UserProperties, wanted: string): number {
   return Number(valuesOf(properties, wanted).at(-1)) || 0;
 }
 
-export function parsePosition(text: string): Position {
+export function parsePosition(text: string): ReaderPosition {
   const [streamId = 0, offset = 0, timeMs = 0] = text.split(':').map(Number);
   return [streamId, offset, timeMs];
 }
 
 /** The position after a message of a stream. @param streamId that of the position before it */
-export function positionAfter(properties: UserProperties, streamId: number): Position {
+export function positionAfter(properties: UserProperties, streamId: number): ReaderPosition {
   return [
     lastNumber(properties, 'reset') || streamId,
     lastNumber(properties, 'offset'),
@@ -41,7 +41,7 @@ export function positionAfter(properties: UserProperties, streamId: number): Pos
 }
 
 /** The START of a filter that continues after a position. A position without an offset is a time. */
-export function startAfter([streamId, offset, timeMs]: Position): string {
+export function startAfter([streamId, offset, timeMs]: ReaderPosition): string {
   return streamId || offset ? `offset:${offset + 1}` : `${timeMs}000`;
 }
 
@@ -60,7 +60,7 @@ export function looksFed({ properties }: PublishPacket): boolean {
 
 export class FeedRoutes<Route extends FeedRoute> {
   /** For each route, its position in a stream, once that is known. */
-  readonly #positions: Map<Route, Position | undefined> = new Map();
+  readonly #positions: Map<Route, ReaderPosition | undefined> = new Map();
   /** For each route to a stream, the newest offset when it was first granted. */
   readonly #ends: WeakMap<Route, string> = new WeakMap();
   readonly #tree: RouteTree<Route> = new RouteTree();

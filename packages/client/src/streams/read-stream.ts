@@ -8,9 +8,9 @@ import type { Message } from '../message/message.ts';
 import type { Subscription } from '../message/subscription.ts';
 import {
   lastNumber,
-  type Position,
   parsePosition,
   positionAfter,
+  type ReaderPosition,
   startAfter,
   valuesOf,
 } from '../receiving/feed-routes.ts';
@@ -120,7 +120,7 @@ export async function readStream<T = Uint8Array>(
 
 function readerOf<T>(subscription: Subscription, start: string, codec: Codec<T>): PlacedReader<T> {
   /** The position after the last entry that a loop has finished. */
-  let consumed: Position | undefined;
+  let consumed: ReaderPosition | undefined;
   /** A message that a loop has left unfinished comes again, and must not count twice. */
   let counted: Message | undefined;
   const reader = {

@@ -12,14 +12,19 @@ import { ForwardingStream } from '../wire/forwarding-stream.ts';
 import { PacketTap, type TappedPacket } from '../wire/packet-tap.ts';
 
 /** The replacement for a packet: undefined keeps the packet, and null drops it. */
-export type Change = undefined | null | Packet | Uint8Array | readonly (Packet | Uint8Array)[];
+export type PacketChange =
+  | undefined
+  | null
+  | Packet
+  | Uint8Array
+  | readonly (Packet | Uint8Array)[];
 
 /** What a mutant does to one connection; may keep state for it. */
 export interface Mutation {
   /** Rewrites packets from the server to the client. */
-  server?(tapped: TappedPacket): Change;
+  server?(tapped: TappedPacket): PacketChange;
   /** Rewrites packets from the client to the server. */
-  client?(tapped: TappedPacket): Change;
+  client?(tapped: TappedPacket): PacketChange;
   /** The client does not see the broker's close. */
   readonly staysOpen?: boolean;
 }
@@ -73,7 +78,7 @@ class MutatedStream extends ForwardingStream {
     done?.();
   }
 
-  #pass({ bytes }: TappedPacket, change: Change, on: (bytes: Uint8Array) => void): void {
+  #pass({ bytes }: TappedPacket, change: PacketChange, on: (bytes: Uint8Array) => void): void {
     if (change === undefined) on(bytes);
     else if (change instanceof Uint8Array) on(change);
     else if (change !== null) {
@@ -88,7 +93,7 @@ class MutatedStream extends ForwardingStream {
 /** Changes every packet of one type that goes to the client. */
 export function serverPackets<Type extends Packet['type']>(
   types: readonly Type[],
-  change: (packet: PacketOf<Type>) => Change,
+  change: (packet: PacketOf<Type>) => PacketChange,
 ): () => Mutation {
   return () => ({ server: ({ packet }) => changed(packet, types, change) });
 }
@@ -96,7 +101,7 @@ export function serverPackets<Type extends Packet['type']>(
 /** Changes every packet of one type that goes to the broker. */
 export function clientPackets<Type extends Packet['type']>(
   types: readonly Type[],
-  change: (packet: PacketOf<Type>) => Change,
+  change: (packet: PacketOf<Type>) => PacketChange,
 ): () => Mutation {
   return () => ({ client: ({ packet }) => changed(packet, types, change) });
 }
@@ -104,8 +109,8 @@ export function clientPackets<Type extends Packet['type']>(
 function changed<Type extends Packet['type']>(
   packet: Packet | null,
   types: readonly Type[],
-  change: (packet: PacketOf<Type>) => Change,
-): Change {
+  change: (packet: PacketOf<Type>) => PacketChange,
+): PacketChange {
   if (packet === null || !types.some(type => type === packet.type)) return undefined;
   return change(packet as PacketOf<Type>);
 }

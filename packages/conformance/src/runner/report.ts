@@ -3,9 +3,15 @@ import { styleText } from 'node:util';
 import { standardNames } from '../statements/index.ts';
 import type { Sut } from '../sut/sut.ts';
 import type { CaseResult } from './run-case.ts';
-import { type ChapterSummary, summaryOf, type Verdict, verdictsOf } from './summary.ts';
+import { type ChapterSummary, type StatementVerdict, summaryOf, verdictsOf } from './summary.ts';
 
-const columns: readonly Verdict[] = ['passed', 'failed', 'known', 'not applicable', 'without case'];
+const columns: readonly StatementVerdict[] = [
+  'passed',
+  'failed',
+  'known',
+  'not applicable',
+  'without case',
+];
 
 /** Formats a finished case as one line. */
 export function resultLine({ title, version, ids, outcome, reason }: CaseResult): string {
@@ -67,7 +73,7 @@ function cellsOf(first: string, second: string, counts: ChapterSummary['counts']
   return [first, second, ...columns.map(column => String(counts[column]))];
 }
 
-function totalOf(rows: readonly ChapterSummary[]): Record<Verdict, number> {
+function totalOf(rows: readonly ChapterSummary[]): Record<StatementVerdict, number> {
   const entries = columns.map(column => [
     column,
     rows.reduce((total, { counts }) => total + counts[column], 0),

@@ -14,25 +14,31 @@ import type { CaseResult } from './run-case.ts';
  * How a statement fared: the worst of its cases. 'without case': it was not tested, though it
  * could have been.
  */
-export type Verdict = 'passed' | 'failed' | 'known' | 'not applicable' | 'without case';
+export type StatementVerdict = 'passed' | 'failed' | 'known' | 'not applicable' | 'without case';
 
 /** Statements of one chapter, by verdict. */
 export interface ChapterSummary {
   readonly standard: Standard;
   readonly chapter: string;
-  readonly counts: Readonly<Record<Verdict, number>>;
+  readonly counts: Readonly<Record<StatementVerdict, number>>;
 }
 
 /** From worst to best. */
-const order: readonly Verdict[] = ['failed', 'known', 'passed', 'not applicable', 'without case'];
+const order: readonly StatementVerdict[] = [
+  'failed',
+  'known',
+  'passed',
+  'not applicable',
+  'without case',
+];
 
 /** The verdict on each statement that a server has to obey and that can be tested. */
 export function verdictsOf(
   standard: Standard,
   results: readonly CaseResult[],
-): ReadonlyMap<string, Verdict> {
+): ReadonlyMap<string, StatementVerdict> {
   const own = results.filter(result => result.standard === standard);
-  const verdict = ({ id }: Statement): Verdict => {
+  const verdict = ({ id }: Statement): StatementVerdict => {
     const outcomes = own.filter(result => result.ids.includes(id)).map(result => result.outcome);
     return order.find(one => outcomes.some(outcome => outcome === one)) ?? 'without case';
   };
@@ -46,7 +52,7 @@ export function verdictsOf(
 /** The chapters of both standards, in their order. */
 export function summaryOf(results: readonly CaseResult[]): ChapterSummary[] {
   return (['v5', 'v3'] as const).flatMap(standard => {
-    const chapters = new Map<string, Record<Verdict, number>>();
+    const chapters = new Map<string, Record<StatementVerdict, number>>();
     for (const [id, verdict] of verdictsOf(standard, results)) {
       const chapter = chapterOf(id);
       const counts = chapters.get(chapter) ?? {

@@ -9,7 +9,7 @@ const messagesMax = 10_000;
 const bytesMax = 4 * 1024 ** 2;
 
 /** A record with the library's own message, which is needed to acknowledge it. */
-export interface Received<Message> extends SourceRecord {
+export interface ReceivedRecord<Message> extends SourceRecord {
   readonly message: Message;
 }
 

@@ -51,7 +51,7 @@ export interface Sent {
 }
 
 /** A message is sent as one or more records, or as none. */
-export type Verdict =
+export type RuleVerdict =
   | { readonly result: 'sent'; readonly records: readonly Sent[] }
   | { readonly result: 'filtered' | 'dead'; readonly reason: string };
 
@@ -158,7 +158,7 @@ export class Rule {
    * If one value or item fails, the whole message does, so that a retry repeats no other record.
    * @param values what `decode` has made of the message
    */
-  apply(message: FlowMessage, values: readonly DecodedValue[] = undecoded): Verdict {
+  apply(message: FlowMessage, values: readonly DecodedValue[] = undecoded): RuleVerdict {
     const made: Made = { records: [], bytes: 0 };
     let reason: string | null = null;
     try {

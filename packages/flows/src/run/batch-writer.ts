@@ -8,7 +8,7 @@ import { Delivery, Held } from './delivery.ts';
 import type { Evidence } from './evidence.ts';
 import type { DeadLetter, FlowPort, KeyHistory } from './flow-port.ts';
 import { isFull, joined, restOf } from './joined-batches.ts';
-import { type Attempt, Stuck } from './keep-connected.ts';
+import { type RemoteAttempt, Stuck } from './keep-connected.ts';
 import type { NextBatch } from './next-batch.ts';
 import { isRetry } from './queued-message.ts';
 import { watchRequests } from './watch-requests.ts';
@@ -17,7 +17,7 @@ export interface BatchWriterParts extends RuleParts {
   readonly evidence: Evidence;
   readonly target: Target;
   readonly port: FlowPort;
-  readonly attempt: Attempt;
+  readonly attempt: RemoteAttempt;
   readonly histories: Map<string, KeyHistory>;
   readonly decoder: Decoder | null;
   readonly next: NextBatch;

@@ -26,7 +26,7 @@ interface Closable {
 }
 
 /** One connection, as the code that serves it sees it. */
-export interface Attempt {
+export interface RemoteAttempt {
   /** Aborts when no new work may start. */
   readonly signal: AbortSignal;
   /** Reports that the end works. @param isProven messages have passed, so retries start at 1 s again */
@@ -54,7 +54,7 @@ export class Stuck extends RemoteError {
 export interface End<T extends Closable> {
   readonly role: Role;
   open(remote: RemoteConfig | null, context: FlowContext): Promise<T>;
-  serve(connection: T, attempt: Attempt): Promise<void>;
+  serve(connection: T, attempt: RemoteAttempt): Promise<void>;
 }
 
 /** Resolves when the run has stopped and the connection is closed. */

@@ -15,7 +15,7 @@ import { type Batch, BatchBuilder, type OutputBounds, type RuleParts } from './b
 import { BatchWriter } from './batch-writer.ts';
 import { Evidence } from './evidence.ts';
 import type { FlowPort, FlowRunner } from './flow-port.ts';
-import { type Attempt, keepConnected, type Run, Stuck } from './keep-connected.ts';
+import { keepConnected, type RemoteAttempt, type Run, Stuck } from './keep-connected.ts';
 import { localTarget, roomRetryMs } from './local-target.ts';
 import { LoopMarks } from './loop-marks.ts';
 import { NextBatch } from './next-batch.ts';
@@ -81,7 +81,7 @@ async function runTarget(run: Run, kind: RemoteKind | null): Promise<void> {
 
 async function drain(
   target: Target,
-  attempt: Attempt,
+  attempt: RemoteAttempt,
   port: FlowPort,
   parts: TargetParts,
   looksAhead: boolean,

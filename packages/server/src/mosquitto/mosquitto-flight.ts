@@ -4,7 +4,7 @@
  */
 import type { MosquittoQueued } from './mosquitto-db.ts';
 
-export interface Delivery {
+export interface MosquittoDelivery {
   readonly number: number;
   readonly message: bigint;
   readonly queued: MosquittoQueued;
@@ -22,7 +22,7 @@ interface Sent {
 
 export class Flight {
   /** Sorted by delivery number once the numbers are assigned. */
-  deliveries: readonly Delivery[];
+  deliveries: readonly MosquittoDelivery[];
   /** The ids of {@link deliveries} grow with their numbers. */
   isInOrder: boolean;
   readonly #sent: Map<number, Sent>;

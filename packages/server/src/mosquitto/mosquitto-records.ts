@@ -8,7 +8,7 @@ import type {
 } from '@godwit/broker';
 import { parseTopicFilter, type QoS } from '@godwit/protocol';
 import type { MosquittoDb, MosquittoMessage, MosquittoQueued } from './mosquitto-db.ts';
-import { type Delivery, Flight } from './mosquitto-flight.ts';
+import { Flight, type MosquittoDelivery } from './mosquitto-flight.ts';
 
 /** An item that is not migrated. */
 export interface LeftBehind {
@@ -218,7 +218,7 @@ class Mapping {
   }
 }
 
-function targetOf(clientId: string, { number, queued }: Delivery): ArchivedTarget {
+function targetOf(clientId: string, { number, queued }: MosquittoDelivery): ArchivedTarget {
   const { qos, retain, identifiers } = queued;
   const target = { clientId, number, retain, identifiers, share: null };
   return qos === 0 ? { ...target, qos: 1, isQos0: true } : { ...target, qos: qos as 1 | 2 };

@@ -4,10 +4,10 @@
  */
 import type { PublishPacket } from '@godwit/protocol';
 import type { Role } from '../plant/plant-client.ts';
-import type { Settings } from '../world/home-config.ts';
+import type { ConfigChanges } from '../world/home-config.ts';
 import type { Site } from './site.ts';
 
-export type Column =
+export type ContractColumn =
   | 'kill'
   | 'power cut'
   | 'full disk'
@@ -35,7 +35,7 @@ export interface Choice {
 }
 
 export interface Holder {
-  settings(choice: Choice): Settings;
+  settings(choice: Choice): ConfigChanges;
   prepare?(site: Site): Promise<unknown>;
   /** @returns whether the broker has confirmed the item */
   put(site: Site, item: Item): Promise<boolean>;
@@ -53,7 +53,7 @@ export interface Holder {
   readonly hasOwnFiles?: boolean;
   /** Why a disk that it has filled itself needs room from elsewhere before anything can leave. */
   readonly needsRoom?: string;
-  readonly notApplicable: Partial<Record<Column, string>>;
+  readonly notApplicable: Partial<Record<ContractColumn, string>>;
 }
 
 const nameOf = (payload: Uint8Array | string): string =>
@@ -195,7 +195,7 @@ const presence: Holder = {
   },
 };
 
-function flowSettings({ filter = 'held/#', isSmall }: Choice): Settings {
+function flowSettings({ filter = 'held/#', isSmall }: Choice): ConfigChanges {
   return {
     flows: [{ name: 'out', from: filter, to: 'other:rows', ...(isSmall && { bytesMax: 6000 }) }],
   };
@@ -254,7 +254,7 @@ const flowDeadLetters: Holder = {
 
 const streamOf = ({ broker }: Site) => broker.streams.list()[0];
 
-function streamSettings({ filter = 'held/#', isSmall }: Choice, keepSeconds = 600): Settings {
+function streamSettings({ filter = 'held/#', isSmall }: Choice, keepSeconds = 600): ConfigChanges {
   return { streams: [{ name: 'log', filter, keepSeconds, ...(isSmall && { bytesMax: 6000 }) }] };
 }
 
@@ -287,7 +287,7 @@ const stream: Holder = {
 const queueOf = ({ broker }: Site) => broker.queues.list()[0];
 const worker = { clientId: 'receiver', isLasting: false, filter: () => '$queue/jobs' };
 
-function queueSettings({ filter = 'held/#', isSmall }: Choice, attemptsMax = 5): Settings {
+function queueSettings({ filter = 'held/#', isSmall }: Choice, attemptsMax = 5): ConfigChanges {
   return { queues: [{ name: 'jobs', filter, attemptsMax, ...(isSmall && { bytesMax: 6000 }) }] };
 }
 

@@ -10,7 +10,7 @@ import { PlantClient, type Role } from '../plant/plant-client.ts';
 import { Backbone } from '../world/backbone.ts';
 import { EdgeStream } from '../world/edge-stream.ts';
 import { exportAndImport } from '../world/export-and-import.ts';
-import { homeConfig, type Settings } from '../world/home-config.ts';
+import { type ConfigChanges, homeConfig } from '../world/home-config.ts';
 import { firstHome, Life } from '../world/life.ts';
 import type { Calendar } from '../world/life-clock.ts';
 import { loadModules } from '../world/load-modules.ts';
@@ -31,7 +31,7 @@ export class Site implements Disposable {
   #config = homeConfig();
   #dataId = 'original';
 
-  static async start(...settings: readonly Settings[]): Promise<Site> {
+  static async start(...settings: readonly ConfigChanges[]): Promise<Site> {
     await loadModules();
     const site = new Site();
     site.#config = homeConfig(...settings);
@@ -58,7 +58,7 @@ export class Site implements Disposable {
       .join('\n');
   }
 
-  async reload(...settings: readonly Settings[]): Promise<void> {
+  async reload(...settings: readonly ConfigChanges[]): Promise<void> {
     this.#config = homeConfig(...settings);
     await this.run(this.#lives.get(firstHome)!.reload());
   }

@@ -9,7 +9,7 @@ import type { Plant } from '../plant/plant.ts';
 import type { Client } from '../world/client.ts';
 import { EdgeStream } from '../world/edge-stream.ts';
 import type { Action, Feature } from '../world/feature.ts';
-import type { Settings } from '../world/home-config.ts';
+import type { ConfigChanges } from '../world/home-config.ts';
 import type { World } from '../world/world.ts';
 import { DeliveryCheck } from './delivery-check.ts';
 import { bystanderId, hookTimeoutMs, UnrulyHooks, unrulyIds } from './unruly-hooks.ts';
@@ -48,7 +48,7 @@ export class Hooks implements Feature {
     );
   }
 
-  settings(): Settings {
+  settings(): ConfigChanges {
     const limits = { queueMessagesMax: 100_000 };
     const clientLimits = [bystanderId, ...unrulyIds].map(
       value => ({ kind: 'clientId', value, ...limits }) as const,

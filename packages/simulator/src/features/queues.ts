@@ -10,7 +10,7 @@ import { type Plant, propertyOf } from '../plant/plant.ts';
 import type { PlantClient } from '../plant/plant-client.ts';
 import { Program } from '../plant/program.ts';
 import type { Action, Feature } from '../world/feature.ts';
-import type { Settings } from '../world/home-config.ts';
+import type { ConfigChanges } from '../world/home-config.ts';
 import { expectAlarm } from './alarms.ts';
 
 const bounds = { inflightMax: 4, ackSeconds: 2, attemptsMax: 3 };
@@ -46,7 +46,7 @@ export class Queues implements Feature {
     this.actions = [this.#filter.action, [0.02, () => this.#program.cut()]];
   }
 
-  settings(): Settings {
+  settings(): ConfigChanges {
     return { queues: [{ name: 'jobs', filter: this.#filter.text, ...bounds }] };
   }
 

@@ -5,7 +5,7 @@
 import type { AsyncHooks } from '@godwit/broker';
 import { isConsumer, northOnly, type Plant, plantPrefix } from '../plant/plant.ts';
 import type { Action, Feature } from '../world/feature.ts';
-import type { Settings } from '../world/home-config.ts';
+import type { ConfigChanges } from '../world/home-config.ts';
 import { StoredRights, storedRightsSettings } from './stored-rights.ts';
 
 export class Rights implements Feature {
@@ -41,7 +41,7 @@ export class Rights implements Feature {
     });
   }
 
-  settings(): Settings {
+  settings(): ConfigChanges {
     return this.#stored ? storedRightsSettings : {};
   }
 

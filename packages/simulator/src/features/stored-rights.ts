@@ -4,7 +4,7 @@
  */
 import type { HomeServer } from '@godwit/server/home';
 import { everywhere, isConsumer, northOnly, type Plant } from '../plant/plant.ts';
-import type { Settings } from '../world/home-config.ts';
+import type { ConfigChanges } from '../world/home-config.ts';
 import type { Life } from '../world/life.ts';
 
 const user = 'consumer';
@@ -14,7 +14,7 @@ const hash =
 /** Upper bound on the time in which a stored change reaches the other homes over whole links. */
 const spreadMs = 3000;
 
-export const storedRightsSettings: Settings = {
+export const storedRightsSettings: ConfigChanges = {
   acl: { store: 'users' },
   auth: { storedRights: true },
   authenticators: [

@@ -7,7 +7,7 @@ import { ChangingFilter } from '../plant/changing-filter.ts';
 import { type Plant, propertyOf, type Received } from '../plant/plant.ts';
 import { Program } from '../plant/program.ts';
 import type { Action, Feature } from '../world/feature.ts';
-import type { Settings } from '../world/home-config.ts';
+import type { ConfigChanges } from '../world/home-config.ts';
 
 /** No run lasts this long, so retention must never delete a reading. */
 const keepSeconds = 12 * 3600;
@@ -51,7 +51,7 @@ export class Streams implements Feature {
     this.actions = [this.#filter.action, [0.02, () => this.#program.cut()]];
   }
 
-  settings(): Settings {
+  settings(): ConfigChanges {
     return { streams: [{ name: 'readings', filter: this.#filter.text, keepSeconds }] };
   }
 

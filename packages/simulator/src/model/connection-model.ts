@@ -25,7 +25,7 @@ import { type Request, SubscriptionModel } from './subscription-model.ts';
 const packetTypeNames = ['', ...Object.keys(PacketType)];
 
 /** Events that a connection reports to the overall model. */
-export interface ConnectionEvents {
+export interface ConnectionModelEvents {
   /** CONNACK goes out. @returns the session that is the client's from now on */
   accepted(connection: ConnectionModel, connack: ConnackPacket): SessionModel;
   /**
@@ -64,7 +64,7 @@ export class ConnectionModel implements EdgeObserver {
   outdatedAt: number;
   outdatedMs: number;
   readonly #ledger: Ledger;
-  readonly #events: ConnectionEvents;
+  readonly #events: ConnectionModelEvents;
   #outbound: OutboundCheck | null;
   #hasEnded: boolean;
   readonly #publishes: Map<number, Inbound>;
@@ -76,7 +76,7 @@ export class ConnectionModel implements EdgeObserver {
   /** Messages that the broker may not have processed yet, with their arrival times. */
   #unseen: [message: Published, receivedMs: number][];
 
-  constructor(number: number, ledger: Ledger, events: ConnectionEvents) {
+  constructor(number: number, ledger: Ledger, events: ConnectionModelEvents) {
     this.number = number;
     this.connect = null;
     this.connectAt = 0;

@@ -3,7 +3,7 @@
  * and lists the violations. It shares only the packet decoder with the broker.
  */
 import type { ConnackPacket, ConnectPacket } from '@godwit/protocol';
-import { type ConnectionEvents, ConnectionModel } from './connection-model.ts';
+import { ConnectionModel, type ConnectionModelEvents } from './connection-model.ts';
 import { checkGroup } from './group-check.ts';
 import { Ledger } from './ledger.ts';
 import { never, type Published } from './published.ts';
@@ -39,7 +39,7 @@ export interface ModelOptions {
   readonly hasHops: boolean;
 }
 
-export class Model implements ConnectionEvents {
+export class Model implements ConnectionModelEvents {
   readonly ledger: Ledger;
   readonly #mayDrop: boolean;
   readonly #rejects: boolean;

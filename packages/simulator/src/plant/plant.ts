@@ -6,7 +6,7 @@
 import { PacketType, type PublishPacket } from '@godwit/protocol';
 import { SeededRandom } from '@godwit/testkit';
 import type { Action, Feature } from '../world/feature.ts';
-import type { Settings } from '../world/home-config.ts';
+import type { ConfigChanges } from '../world/home-config.ts';
 import type { World } from '../world/world.ts';
 import { PlantClient, type Role } from './plant-client.ts';
 
@@ -66,7 +66,7 @@ export class Plant implements Feature {
   }
 
   /** The script's clients may have tiny queues, but those of the plant never overflow. */
-  settings(): Settings {
+  settings(): ConfigChanges {
     const limits = { queueMessagesMax: 100_000 };
     return {
       clientLimits: this.#clients.map(({ role }) => ({

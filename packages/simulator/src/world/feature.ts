@@ -1,13 +1,13 @@
 /** What a feature brings to a simulation: its configuration, its actions and its own model. */
 import type { AsyncHooks } from '@godwit/broker';
-import type { Settings } from './home-config.ts';
+import type { ConfigChanges } from './home-config.ts';
 
 /** Something that a client, the operator or a fault does, and its usual chance in each step. */
 export type Action = readonly [chance: number, run: () => unknown];
 
 export interface Feature {
   /** The keys that the feature needs now. After a change, it calls `World.reconfigure`. */
-  settings?(): Settings;
+  settings?(): ConfigChanges;
   /** Adds to the hooks of each broker. */
   hooks?(others: AsyncHooks): AsyncHooks;
   readonly actions?: readonly Action[];

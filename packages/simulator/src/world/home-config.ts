@@ -2,13 +2,13 @@
 import { type Config, defaultConfig } from '@godwit/server';
 
 /** Keys of the configuration. A section needs only the keys that differ from the default. */
-export type Settings = {
+export type ConfigChanges = {
   readonly [Key in keyof Config]?: Config[Key] extends readonly unknown[] | undefined
     ? Config[Key]
     : Partial<Config[Key]>;
 };
 
-const quiet: Settings = {
+const quiet: ConfigChanges = {
   auth: { allowAnonymous: 'always' },
   log: { level: 'silent' },
   sys: { intervalSeconds: 0 },
@@ -18,7 +18,7 @@ const quiet: Settings = {
 };
 
 /** Lays settings over the defaults. Lists are joined, and the keys of sections are merged. */
-export function homeConfig(...layers: readonly Settings[]): Config {
+export function homeConfig(...layers: readonly ConfigChanges[]): Config {
   const config: Record<string, object> = { ...defaultConfig };
   for (const [key, value] of [quiet, ...layers].flatMap(layer => Object.entries(layer))) {
     const before = config[key];

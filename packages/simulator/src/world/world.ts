@@ -18,7 +18,7 @@ import { Backbone } from './backbone.ts';
 import { Client } from './client.ts';
 import { EdgeStream } from './edge-stream.ts';
 import type { Feature } from './feature.ts';
-import { homeConfig, type Settings } from './home-config.ts';
+import { type ConfigChanges, homeConfig } from './home-config.ts';
 import { type Fault, firstHome, type Life } from './life.ts';
 import type { Calendar } from './life-clock.ts';
 import { LogServers, leaseCheckMs } from './log-servers.ts';
@@ -54,7 +54,7 @@ export class World {
   readonly #reloading = new WeakSet<Life>();
   readonly #machines = new Map<string, Machine>();
   readonly #fault: Fault;
-  readonly #settings: Settings;
+  readonly #settings: ConfigChanges;
   readonly #straight: MemoryNetwork;
   readonly #outgoingMax: number;
   /** Number of broker runs so far. */

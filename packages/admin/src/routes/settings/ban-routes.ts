@@ -4,7 +4,7 @@ import { z } from 'zod';
 import { noteChanges } from '../../audit-entry.ts';
 import type { List } from '../../http/pager.ts';
 import { Problem } from '../../http/problem.ts';
-import { type Route, type RouteInput, route } from '../../http/route.ts';
+import { type ApiRoute, type RouteInput, route } from '../../http/route.ts';
 import { done } from '../done.ts';
 import { home } from '../home-field.ts';
 import { pageOf, pageQuery } from '../paging.ts';
@@ -24,7 +24,7 @@ export function banList(bans: readonly Ban[], search = ''): List<Ban> {
   return { name: 'bans', items: () => bans, isWanted };
 }
 
-export const banRoutes: readonly Route[] = [
+export const banRoutes: readonly ApiRoute[] = [
   route({
     method: 'get',
     path: '/bans',

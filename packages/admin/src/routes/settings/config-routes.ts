@@ -6,7 +6,7 @@ import { noteChanges } from '../../audit-entry.ts';
 import type { LimitAnswer } from '../../broker-answers.ts';
 import type { ConfigReport, Configuration, ConfigValue } from '../../configuration.ts';
 import { Problem } from '../../http/problem.ts';
-import { type Route, route } from '../../http/route.ts';
+import { type ApiRoute, route } from '../../http/route.ts';
 import { limitUses } from '../../stats/limit-uses.ts';
 import { done } from '../done.ts';
 
@@ -38,7 +38,7 @@ const report = z.object({
   ),
 });
 
-export const configRoutes: readonly Route[] = [
+export const configRoutes: readonly ApiRoute[] = [
   route({
     method: 'get',
     path: '/config',

@@ -4,7 +4,7 @@ import type { KeyTable } from '@godwit/runtime/config-keys';
 import { z } from 'zod';
 import type { AdminSystem } from '../../admin-system.ts';
 import { Problem } from '../../http/problem.ts';
-import { type Route, route } from '../../http/route.ts';
+import { type ApiRoute, route } from '../../http/route.ts';
 import { done } from '../done.ts';
 import {
   changeSetting,
@@ -44,7 +44,7 @@ export function withOrigin({ settings }: AdminSystem, noun: Noun, one: Listed): 
   return { ...one, isStored: settings?.get({ kind: `${noun}s`, name: one.name }) !== undefined };
 }
 
-export function definitionRoutes(noun: Noun, shape: z.ZodRawShape): Route[] {
+export function definitionRoutes(noun: Noun, shape: z.ZodRawShape): ApiRoute[] {
   const kind = `${noun}s` as const;
   const path = `/${kind}/{name}`;
   return [

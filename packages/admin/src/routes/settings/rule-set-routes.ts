@@ -2,7 +2,7 @@
 import { z } from 'zod';
 import type { RuleSetSummary } from '../../answers.ts';
 import { Problem } from '../../http/problem.ts';
-import { type Route, route } from '../../http/route.ts';
+import { type ApiRoute, route } from '../../http/route.ts';
 import { pageQuery } from '../paging.ts';
 import {
   changeSetting,
@@ -17,7 +17,7 @@ import {
 const missing = (name: string): Problem =>
   new Problem(404, `there is no rule set ${JSON.stringify(name)}`);
 
-export const ruleSetRoutes: readonly Route[] = [
+export const ruleSetRoutes: readonly ApiRoute[] = [
   route({
     method: 'get',
     path: '/rule-sets',

@@ -2,7 +2,7 @@
 import { z } from 'zod';
 import type { SchemaAnswer } from '../../answers.ts';
 import { Problem } from '../../http/problem.ts';
-import { type Route, route } from '../../http/route.ts';
+import { type ApiRoute, route } from '../../http/route.ts';
 import {
   changeSetting,
   dryRunQuery,
@@ -18,7 +18,7 @@ const kind = 'schemas';
 const missing = (name: string): Problem =>
   new Problem(404, `there is no schema ${JSON.stringify(name)}`);
 
-export const schemaRoutes: readonly Route[] = [
+export const schemaRoutes: readonly ApiRoute[] = [
   route({
     method: 'get',
     path: '/schemas',

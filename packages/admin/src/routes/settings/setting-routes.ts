@@ -3,7 +3,7 @@ import { z } from 'zod';
 import type { AdminSystem } from '../../admin-system.ts';
 import { type AuditChange, noteChanges } from '../../audit-entry.ts';
 import { Problem, type ProblemStatus } from '../../http/problem.ts';
-import { type Route, type RouteInput, route } from '../../http/route.ts';
+import { type ApiRoute, type RouteInput, route } from '../../http/route.ts';
 import type { Permission } from '../../http/scope.ts';
 import type {
   SettingChange,
@@ -57,7 +57,7 @@ export const storedShape: z.ZodRawShape = {
   place: z.string().nullable().describe('Its line in the file, which makes it read-only.'),
 };
 
-export const settingRoutes: readonly Route[] = [
+export const settingRoutes: readonly ApiRoute[] = [
   route({
     method: 'get',
     path: '/settings',
@@ -109,7 +109,7 @@ export const settingRoutes: readonly Route[] = [
 ];
 
 /** `PUT /KIND/{name}` */
-export function putSetting(kind: string, summary: string, scope: Permission = 'write'): Route {
+export function putSetting(kind: string, summary: string, scope: Permission = 'write'): ApiRoute {
   return route({
     method: 'put',
     path: `/${kind}/{name}`,

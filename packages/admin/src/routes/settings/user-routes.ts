@@ -4,7 +4,7 @@ import { z } from 'zod';
 import type { AdminSystem, UserDirectory, UserInfo } from '../../admin-system.ts';
 import { type AuditChange, noteChanges } from '../../audit-entry.ts';
 import { Problem } from '../../http/problem.ts';
-import { type Route, type RouteInput, route } from '../../http/route.ts';
+import { type ApiRoute, type RouteInput, route } from '../../http/route.ts';
 import { done } from '../done.ts';
 import { pageQuery } from '../paging.ts';
 import { allUsers, loginOf, sortedMax, sortedUsers, withAccess } from './user-list.ts';
@@ -48,7 +48,7 @@ const fields = {
   disabled,
 };
 
-export const userRoutes: readonly Route[] = [
+export const userRoutes: readonly ApiRoute[] = [
   route({
     method: 'get',
     path: '/users',

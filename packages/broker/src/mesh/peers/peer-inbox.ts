@@ -3,11 +3,11 @@
  * others once everything that they caused is durable.
  */
 import type { DurableSession } from '../../durable/durable-session.ts';
-import { type ForwardedMessage, Lane, type Position } from '../wire/frames.ts';
+import { type ForwardedMessage, Lane, type LaneNumbers } from '../wire/frames.ts';
 import type { MeshContext } from './mesh-context.ts';
 
 export interface CrossingSource {
-  confirm(position: Position): void;
+  confirm(position: LaneNumbers): void;
   /** Asks the sender to resume with its first unconfirmed message. */
   rewind(): void;
 }
@@ -19,7 +19,7 @@ export class PeerInbox {
   readonly #context: MeshContext;
   readonly #durable: DurableSession | null;
   readonly #deliver: Deliver;
-  readonly #handled: Position;
+  readonly #handled: LaneNumbers;
   /** Null while messages are ignored, because the sender will repeat them after it resumes. */
   #source: CrossingSource | null = null;
   /** The message that waits for the disk; null for none. */
@@ -36,7 +36,7 @@ export class PeerInbox {
   }
 
   /** @param sent the highest numbers that the sender has used; lower if it has started afresh */
-  resume(source: CrossingSource, sent: Position): void {
+  resume(source: CrossingSource, sent: LaneNumbers): void {
     const handled = this.#handled;
     if (sent.stored < handled.stored) this.#durable?.hopAccepted(sent.stored, 0);
     handled.stored = Math.min(handled.stored, sent.stored);

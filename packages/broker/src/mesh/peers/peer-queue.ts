@@ -11,7 +11,7 @@ import { EntryView } from '../../format/entry-format.ts';
 import type { OutboundProgress } from '../../format/progress-mark.ts';
 import type { Message } from '../../message/message.ts';
 import type { PublishRun } from '../../message/publish-run.ts';
-import { demand, type ForwardedMessage, Lane, type Position, packetOf } from '../wire/frames.ts';
+import { demand, type ForwardedMessage, Lane, type LaneNumbers, packetOf } from '../wire/frames.ts';
 import { Fifo } from './fifo.ts';
 import type { MeshContext } from './mesh-context.ts';
 
@@ -68,7 +68,7 @@ export class PeerQueue implements SessionReader {
   #memoryBytes = 0;
   #lastMemory = 0;
   #durableUpTo: number;
-  readonly #sent: Position;
+  readonly #sent: LaneNumbers;
   /** Messages that the peer has confirmed in this run. */
   #confirmed = 0;
   readonly #waiters = new Fifo<{ readonly count: number; readonly call: () => void }>();
@@ -119,7 +119,7 @@ export class PeerQueue implements SessionReader {
   }
 
   /** Upper bounds on the numbers that the peer can have seen. */
-  get sent(): Position {
+  get sent(): LaneNumbers {
     return { ...this.#sent };
   }
 
@@ -128,7 +128,7 @@ export class PeerQueue implements SessionReader {
   }
 
   /** Sends all unconfirmed items to `sink`, beginning later in this turn. */
-  resume(sink: CrossingSink): Position {
+  resume(sink: CrossingSink): LaneNumbers {
     this.#sink = sink;
     this.#resent = 0;
     this.#schedule();
@@ -140,7 +140,7 @@ export class PeerQueue implements SessionReader {
   }
 
   /** The peer has handled everything up to these numbers. */
-  confirm({ stored, memory }: Position): void {
+  confirm({ stored, memory }: LaneNumbers): void {
     demand(stored <= this.#sent.stored && memory <= this.#sent.memory, 'confirmation');
     for (let item = this.#inFlight.at(0); item !== undefined; item = this.#inFlight.at(0)) {
       if (item.number > (item.lane === Lane.stored ? stored : memory)) break;

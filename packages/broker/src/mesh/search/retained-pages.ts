@@ -9,7 +9,7 @@ import type { Barriers } from '../traffic/barriers.ts';
 import { entryOf, viewOf } from '../wire/carried-entry.ts';
 import { demand, readParcel, writeParcel } from '../wire/frames.ts';
 
-export interface Page {
+export interface RetainedBatch {
   readonly messages: Message[];
   /** Names the search when its next page is asked for; 0 after the last page. */
   readonly cursor: number;
@@ -50,7 +50,7 @@ export class RetainedPages {
   }
 
   /** @param cursor 0 for the first page */
-  async fetch(home: string, filter: string, cursor: number): Promise<Page> {
+  async fetch(home: string, filter: string, cursor: number): Promise<RetainedBatch> {
     const { settings } = this.#table;
     const answer = await this.#requests.ask(
       home,

@@ -3,7 +3,7 @@
 import { Accepted } from '../../durable/acceptor.ts';
 import type { Message } from '../../message/message.ts';
 import { hashBytes } from '../../routing/hash-bytes.ts';
-import type { Verdict } from '../../routing/other-homes.ts';
+import type { ForwardVerdict } from '../../routing/other-homes.ts';
 import type { Receiver } from '../../routing/receiver.ts';
 import { isBridgeState, isHomesOwn } from '../../routing/reserved-topic.ts';
 import type { Route } from '../../routing/route.ts';
@@ -30,7 +30,7 @@ export class Forwarder {
     return this.#table.isPaused && (qos > 0 || retain) && !staysHere(topic);
   }
 
-  verdict(message: Message, route: Route): Verdict {
+  verdict(message: Message, route: Route): ForwardVerdict {
     const table = this.#table;
     if (message.qos === 0 && !message.retain) return 'go';
     if (table.isPaused && this.isHeld(message)) return 'wait';

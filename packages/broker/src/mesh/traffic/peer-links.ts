@@ -16,8 +16,8 @@ import {
   isCount,
   Kind,
   Lane,
+  type LaneNumbers,
   meshProtocol,
-  type Position,
   readForwarded,
   readParcel,
   textOf,
@@ -278,7 +278,7 @@ export class PeerLinks {
         if (!peer.isKnown) this.#table.update();
         break;
       case Kind.resume:
-        resumeInbox(peer, link, head as Position);
+        resumeInbox(peer, link, head as LaneNumbers);
         break;
       case Kind.rewind:
         link.send(Kind.resume, peer.queue.resume(link));
@@ -303,7 +303,7 @@ export class PeerLinks {
   }
 }
 
-function resumeInbox({ inbox }: Peer, link: FrameStream, sent: Position): void {
+function resumeInbox({ inbox }: Peer, link: FrameStream, sent: LaneNumbers): void {
   demand(isCount(sent.stored) && isCount(sent.memory), 'position');
   const rewind = (): void => link.send(Kind.rewind, null);
   inbox.resume({ confirm: position => link.confirm(position), rewind }, sent);

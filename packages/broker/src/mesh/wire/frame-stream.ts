@@ -13,7 +13,7 @@ import {
   demand,
   type ForwardedMessage,
   Kind,
-  type Position,
+  type LaneNumbers,
   packetSize,
   writeForwarded,
   writePacket,
@@ -113,7 +113,7 @@ export class FrameStream {
     writeForwarded(this.#block, at, forwarded);
   }
 
-  confirm({ stored, memory }: Position): void {
+  confirm({ stored, memory }: LaneNumbers): void {
     const at = this.#frame(Kind.confirm, 12);
     writeUint48(this.#block, writeUint48(this.#block, at, stored), memory);
   }

@@ -41,7 +41,7 @@ export const Lane = { none: 0, memory: 1, stored: 2 } as const;
 export type Lane = (typeof Lane)[keyof typeof Lane];
 
 /** A number in each of the two numbered lanes. */
-export interface Position {
+export interface LaneNumbers {
   stored: number;
   memory: number;
 }

@@ -8,7 +8,7 @@ import type { QueueReader, ReaderOwner } from '../../reader/queue-reader.ts';
 import { pageOf, readCursor } from '../scan.ts';
 import { expirySecondsOf, messageAt, viewAt, withProperties } from '../stored-packet.ts';
 import type { DeadLetter, HistoryPage, HistoryQuery, StoredMessage } from '../stream-types.ts';
-import type { Job } from './open-jobs.ts';
+import type { OpenJob } from './open-jobs.ts';
 import { countOf, isInRanges, type Ranges, rangesAbove, withNumber } from './ranges.ts';
 
 /** Dead letters up to this size do not count against their queue's `bytesMax`. */
@@ -23,9 +23,9 @@ export class DeadLetters implements ReaderOwner {
   readonly reader: QueueReader;
   readonly #queue: QueueReader;
   readonly #clock: Clock;
-  readonly #onStored: (job: Job<never>) => void;
+  readonly #onStored: (job: OpenJob<never>) => void;
   /** Jobs that are not durable here yet, with their reasons. */
-  readonly #dying = new Map<Job, string>();
+  readonly #dying = new Map<OpenJob, string>();
   #isWriting = false;
   /** The letters above the oldest one that an operator has retried or deleted. */
   #removed: Ranges;
@@ -35,7 +35,7 @@ export class DeadLetters implements ReaderOwner {
     reader: QueueReader,
     queue: QueueReader,
     clock: Clock,
-    onStored: (job: Job<never>) => void,
+    onStored: (job: OpenJob<never>) => void,
   ) {
     this.reader = reader;
     this.#queue = queue;
@@ -63,14 +63,14 @@ export class DeadLetters implements ReaderOwner {
     return rangesAbove(this.#removed, this.reader.doneUpTo);
   }
 
-  add(job: Job, reason: string): void {
+  add(job: OpenJob, reason: string): void {
     job.packet = null;
     this.#dying.set(job, reason);
     void this.#write();
   }
 
   /** Takes back a job that has finished after all, unless it is being written already. */
-  spare(job: Job): void {
+  spare(job: OpenJob): void {
     this.#dying.delete(job);
   }
 
@@ -172,7 +172,7 @@ export class DeadLetters implements ReaderOwner {
 
   /** @returns false if the disk is full */
   async #writeSome(): Promise<boolean> {
-    const letters: [Job, Message][] = [];
+    const letters: [OpenJob, Message][] = [];
     let bytes = 0;
     for (const [job, reason] of this.#dying) {
       const batch = await this.#queue.peek(job.number - 1, 1, 0);
@@ -189,7 +189,7 @@ export class DeadLetters implements ReaderOwner {
     this.#queue.reserve(this.chargedBytes);
     for (const [job] of letters.slice(0, count)) {
       this.#dying.delete(job);
-      this.#onStored(job as Job<never>);
+      this.#onStored(job as OpenJob<never>);
     }
     return count === letters.length;
   }

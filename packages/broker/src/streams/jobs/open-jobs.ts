@@ -13,7 +13,7 @@ const spanMax = 10_000;
 const readMessagesMax = 256;
 const readBytesMax = 256 * 1024;
 
-export interface Job<Worker = unknown> {
+export interface OpenJob<Worker = unknown> {
   readonly number: number;
   readonly arrivedAtMs: number;
   /** In steady time; 0 if the job never expires. */
@@ -44,7 +44,7 @@ export interface Job<Worker = unknown> {
 export class OpenJobs<Worker> {
   readonly #reader: QueueReader;
   /** In the order of their numbers. */
-  readonly #jobs = new Map<number, Job<Worker>>();
+  readonly #jobs = new Map<number, OpenJob<Worker>>();
   #readUpTo: number;
   /** Ranges above `#readUpTo` that an earlier run has finished, or an operator has deleted. */
   #ahead: OutboundProgress['done'];
@@ -71,7 +71,7 @@ export class OpenJobs<Worker> {
     return !this.hasMore && this.#readUpTo < this.#reader.lastNumber;
   }
 
-  get(number: number): Job<Worker> | undefined {
+  get(number: number): OpenJob<Worker> | undefined {
     return this.#jobs.get(number);
   }
 
@@ -86,16 +86,16 @@ export class OpenJobs<Worker> {
     this.#reader.progressed();
   }
 
-  values(): Iterable<Job<Worker>> {
+  values(): Iterable<OpenJob<Worker>> {
     return this.#jobs.values();
   }
 
   /** Opens the next jobs. One call at a time. */
-  async read(): Promise<Job<Worker>[]> {
+  async read(): Promise<OpenJob<Worker>[]> {
     const reader = this.#reader;
     const count = Math.min(readMessagesMax, reader.doneUpTo + spanMax - this.#readUpTo);
     const batch = await reader.peek(this.#readUpTo, count, readBytesMax);
-    const jobs: Job<Worker>[] = [];
+    const jobs: OpenJob<Worker>[] = [];
     if (batch === null) this.#passTo(reader.lastNumber);
     else {
       for (const [i, number] of batch.numbers.entries()) {
@@ -113,7 +113,7 @@ export class OpenJobs<Worker> {
     return jobs;
   }
 
-  finish({ number }: Job<Worker>): void {
+  finish({ number }: OpenJob<Worker>): void {
     this.#jobs.delete(number);
     const reader = this.#reader;
     if (number !== reader.doneUpTo + 1) reader.progressed();
@@ -123,9 +123,9 @@ export class OpenJobs<Worker> {
   }
 
   /** Forgets the jobs that the reader has dropped at its bound or in a purge, and returns them. */
-  takeDropped(): Job<Worker>[] {
+  takeDropped(): OpenJob<Worker>[] {
     const { doneUpTo } = this.#reader;
-    const dropped: Job<Worker>[] = [];
+    const dropped: OpenJob<Worker>[] = [];
     for (const job of this.#jobs.values()) {
       if (job.number > doneUpTo) break;
       this.#jobs.delete(job.number);
@@ -166,7 +166,7 @@ function newJob<Worker>(
   arrivedAtMs: number,
   expiresAtMs: number,
   packet: Uint8Array,
-): Job<Worker> {
+): OpenJob<Worker> {
   return {
     number,
     arrivedAtMs,

@@ -3,7 +3,7 @@
  * since it first did. It is then held back instead of given up. A success alone ends no outage,
  * because that job may not need the service that is down.
  */
-import type { Job } from './open-jobs.ts';
+import type { OpenJob } from './open-jobs.ts';
 
 /** Fewer failing jobs than this are never an outage. */
 const failedJobsMin = 5;
@@ -19,12 +19,12 @@ interface Counts {
 
 export class Outage<Worker> {
   /** The jobs that wait for their next try, in order. Their last attempt has failed in the outage. */
-  readonly held: Set<Job<Worker>> = new Set();
+  readonly held: Set<OpenJob<Worker>> = new Set();
   readonly #counts: Counts = { failed: 0, recovered: 0, succeeded: 0 };
   /** The open jobs that have failed, each with the counts before its present series of failures. */
-  readonly #failing = new Map<Job<Worker>, Readonly<Counts>>();
+  readonly #failing = new Map<OpenJob<Worker>, Readonly<Counts>>();
   /** The held jobs, and those of them that are being tried. */
-  readonly #excused = new Set<Job<Worker>>();
+  readonly #excused = new Set<OpenJob<Worker>>();
   /** Jobs that have failed for the first time since the last success, including dead ones. */
   #failedInARow = 0;
 
@@ -37,7 +37,7 @@ export class Outage<Worker> {
     return this.#failing.size;
   }
 
-  failed(job: Job<Worker>): void {
+  failed(job: OpenJob<Worker>): void {
     if (this.#failing.has(job)) return;
     this.#failing.set(job, { ...this.#counts });
     this.#counts.failed += 1;
@@ -45,20 +45,20 @@ export class Outage<Worker> {
   }
 
   /** Call it before {@link forget}. */
-  succeeded(job: Job<Worker>): void {
+  succeeded(job: OpenJob<Worker>): void {
     this.#counts[this.#failing.has(job) ? 'recovered' : 'succeeded'] += 1;
     this.#failedInARow = 0;
   }
 
   /** Whether an outage explains the failures of a job. */
-  explains(job: Job<Worker>): boolean {
+  explains(job: OpenJob<Worker>): boolean {
     const [before, now] = [this.#failing.get(job)!, this.#counts];
     const failed = Math.max(this.#failing.size, this.#failedInARow, now.failed - before.failed);
     const recovered = now.recovered - before.recovered;
     return failed >= failedJobsMin && failed + recovered > now.succeeded - before.succeeded;
   }
 
-  hold(job: Job<Worker>): void {
+  hold(job: OpenJob<Worker>): void {
     this.held.add(job);
     this.#excused.add(job);
   }
@@ -67,8 +67,8 @@ export class Outage<Worker> {
    * The held jobs to try now. Once another job has recovered, a held job begins a new series of
    * attempts, since the service may fail again. While the outage lasts, only one job is tried.
    */
-  due(): Job<Worker>[] {
-    const due: Job<Worker>[] = [];
+  due(): OpenJob<Worker>[] {
+    const due: OpenJob<Worker>[] = [];
     for (const job of this.held) {
       if (this.#failing.get(job)!.recovered < this.#counts.recovered) {
         this.#failing.set(job, { ...this.#counts });
@@ -81,7 +81,7 @@ export class Outage<Worker> {
   }
 
   /** Forgets a job that is finished or given up. */
-  forget(job: Job<Worker>): void {
+  forget(job: OpenJob<Worker>): void {
     if (this.#failing.delete(job)) this.#excused.delete(job);
   }
 

@@ -10,11 +10,11 @@ import type { SteadyClock } from '../../time/steady-clock.ts';
 import { idOf } from '../kept-stream.ts';
 import { OldestTime } from '../oldest-time.ts';
 import { pageOf, readCursor } from '../scan.ts';
-import type { Attempt, Leave, Result } from '../store-port.ts';
+import type { JobAttempt, Leave, Result } from '../store-port.ts';
 import { type QueueSettings, shownQueueSettings } from '../stream-options.ts';
 import type { HistoryPage, HistoryQuery, QueueInfo, WaitingJob } from '../stream-types.ts';
 import { DeadLetters } from './dead-letters.ts';
-import { type Job as AnyJob, OpenJobs } from './open-jobs.ts';
+import { type OpenJob as AnyJob, OpenJobs } from './open-jobs.ts';
 import { Outage } from './outage.ts';
 import { chooseWorker, firstJobOf, isSuspect, soonestIdle, type Worker } from './worker.ts';
 
@@ -28,7 +28,7 @@ const stopsMax = 10;
 /** A queue reports a worker with QoS 0 for this long after its last job. */
 const qos0ReportMs = 600_000;
 
-type Job = AnyJob<Worker>;
+type OpenJob = AnyJob<Worker>;
 
 export interface WorkQueueParts {
   readonly name: string;
@@ -53,9 +53,9 @@ export class WorkQueue implements ReaderOwner {
   readonly #id: number;
   readonly #open: OpenJobs<Worker>;
   /** The open jobs that wait for a worker, oldest first. Some may have finished meanwhile. */
-  #ready: Job[] = [];
+  #ready: OpenJob[] = [];
   /** The ready jobs that must run alone, oldest first. */
-  readonly #suspects: Job[] = [];
+  readonly #suspects: OpenJob[] = [];
   readonly #outage = new Outage<Worker>();
   #qos0UntilMs = 0;
   /** For how many seconds jobs have waited while no worker was connected. */
@@ -134,7 +134,7 @@ export class WorkQueue implements ReaderOwner {
   }
 
   /** @param worker undefined if it has left; its success still counts */
-  answered(worker: Worker | undefined, attempt: Attempt, result: Result): void {
+  answered(worker: Worker | undefined, attempt: JobAttempt, result: Result): void {
     const job = attempt.queueId === this.#id ? this.#open.get(attempt.number) : undefined;
     if (job === undefined) return;
     if (result === 'done') {
@@ -270,12 +270,12 @@ export class WorkQueue implements ReaderOwner {
   }
 
   /** Whether a job waits for the end of a pause or of an outage. */
-  #isResting(job: Job): boolean {
+  #isResting(job: OpenJob): boolean {
     return job.holder === null && (job.timer !== null || this.#outage.held.has(job));
   }
 
   /** @returns false if the job has to stay first among the ready ones */
-  #place(job: Job, reserved: Worker | null, nowMs: number): boolean {
+  #place(job: OpenJob, reserved: Worker | null, nowMs: number): boolean {
     if (this.#open.get(job.number) !== job) return true;
     if (job.expiresAtMs !== 0 && job.expiresAtMs <= nowMs) {
       this.dead.add(job, 'the message expired');
@@ -294,7 +294,7 @@ export class WorkQueue implements ReaderOwner {
     return true;
   }
 
-  #send(job: Job, worker: Worker, nowMs: number): void {
+  #send(job: OpenJob, worker: Worker, nowMs: number): void {
     const { number, expiresAtMs, packet } = job;
     job.packet = null;
     job.holder = worker;
@@ -314,12 +314,12 @@ export class WorkQueue implements ReaderOwner {
   }
 
   /** Starts the time of a job that its worker works on from now. */
-  #begin(job: Job): void {
+  #begin(job: OpenJob): void {
     job.begunAtMs = this.#parts.clock.monotonicMs();
     this.#setDeadline(job);
   }
 
-  #setDeadline(job: Job): void {
+  #setDeadline(job: OpenJob): void {
     if (this.settings === null) return;
     const { clock } = this.#parts;
     const { ackSeconds, workSecondsMax } = this.settings;
@@ -342,7 +342,7 @@ export class WorkQueue implements ReaderOwner {
   }
 
   /** @param spread lengthens the pause by this factor */
-  #fail(job: Job, reason: string, spread = 1): void {
+  #fail(job: OpenJob, reason: string, spread = 1): void {
     const attemptsMax = this.settings?.attemptsMax ?? Number.POSITIVE_INFINITY;
     const isLast = job.seriesFailures + 1 >= attemptsMax;
     this.#outage.failed(job);
@@ -362,14 +362,14 @@ export class WorkQueue implements ReaderOwner {
   }
 
   /** Makes a dead letter of a job whose attempt has failed. */
-  #giveUp(job: Job, reason: string): void {
+  #giveUp(job: OpenJob, reason: string): void {
     this.#endFailedAttempt(job, reason);
     this.#outage.forget(job);
     job.failures += 1;
     this.dead.add(job, reason);
   }
 
-  #endFailedAttempt(job: Job, reason: string): void {
+  #endFailedAttempt(job: OpenJob, reason: string): void {
     job.failedAt = job.holder;
     job.reason = reason;
     this.#counts.failed += 1;
@@ -377,20 +377,20 @@ export class WorkQueue implements ReaderOwner {
   }
 
   /** Ends an attempt that does not count. */
-  #takeBack(job: Job, pauseMs = 0): void {
+  #takeBack(job: OpenJob, pauseMs = 0): void {
     this.#counts.attempts -= 1;
     this.#endAttempt(job);
     if (pauseMs > 0) this.#pause(job, pauseMs);
     else this.#resume(job);
   }
 
-  #pause(job: Job, pauseMs: number): void {
+  #pause(job: OpenJob, pauseMs: number): void {
     job.packet = null;
     job.timer = this.#parts.clock.after(pauseMs, () => this.#resume(job));
   }
 
   /** Makes a job ready that no worker has. */
-  #resume(job: Job): void {
+  #resume(job: OpenJob): void {
     this.#endAttempt(job);
     const list = isSuspect(job) ? this.#suspects : this.#ready;
     list.splice(list.findLastIndex(({ number }) => number < job.number) + 1, 0, job);
@@ -398,7 +398,7 @@ export class WorkQueue implements ReaderOwner {
   }
 
   /** Ends a job's attempt or its pause. Its worker then begins the next job that it has. */
-  #endAttempt(job: Job): void {
+  #endAttempt(job: OpenJob): void {
     const { holder } = job;
     job.timer?.cancel();
     job.timer = null;
@@ -409,18 +409,18 @@ export class WorkQueue implements ReaderOwner {
     if (next?.timer === null) this.#begin(next);
   }
 
-  #forget(job: Job): void {
+  #forget(job: OpenJob): void {
     this.#endAttempt(job);
     this.#outage.forget(job);
     this.dead.spare(job);
   }
 
-  #finish(job: Job): void {
+  #finish(job: OpenJob): void {
     this.#forget(job);
     this.#open.finish(job);
   }
 
-  async #readAgain(job: Job): Promise<void> {
+  async #readAgain(job: OpenJob): Promise<void> {
     const batch = await this.#parts.reader.peek(job.number - 1, 1, 0);
     if (batch?.numbers[0] === job.number) job.packet = batch.bytes;
     else this.#finish(job);

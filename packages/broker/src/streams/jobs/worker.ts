@@ -1,7 +1,7 @@
 /** A worker as its queue sees it, and the choice of the worker for a job. */
 
 import type { Offer } from '../store-port.ts';
-import type { Job } from './open-jobs.ts';
+import type { OpenJob } from './open-jobs.ts';
 
 export interface Worker {
   /** Its number on its home. */
@@ -17,18 +17,18 @@ export interface Worker {
   /** One of its jobs has timed out, and it has shown no sign of life since. */
   isStalled: boolean;
   /** The jobs whose running attempt is with this worker, oldest first. */
-  readonly jobs: Set<Job<Worker>>;
+  readonly jobs: Set<OpenJob<Worker>>;
   send(offer: Offer): void;
 }
 
 /** A job that was with this many crashed workers runs alone, so that the next crash proves its fault. */
 const sharedCrashesMax = 2;
 
-export function isSuspect(job: Job<Worker>): boolean {
+export function isSuspect(job: OpenJob<Worker>): boolean {
   return job.crashes >= sharedCrashesMax;
 }
 
-export function firstJobOf({ jobs }: Worker): Job<Worker> | undefined {
+export function firstJobOf({ jobs }: Worker): OpenJob<Worker> | undefined {
   return jobs.values().next().value;
 }
 
@@ -50,7 +50,7 @@ export function soonestIdle(workers: Iterable<Worker>, inflightMax: number): Wor
  * @returns `busy` if no worker has room; `withheld` if those with room may not receive the job
  */
 export function chooseWorker(
-  job: Job<Worker>,
+  job: OpenJob<Worker>,
   workers: Iterable<Worker>,
   inflightMax: number,
   reserved: Worker | null,

@@ -43,7 +43,7 @@ export function numbersOf(payload: Uint8Array): ReadonlyMap<string, number> {
   return numbers;
 }
 
-export interface Change {
+export interface FieldChange {
   readonly path: string;
   /** Undefined if the field is new. */
   readonly before: string | undefined;
@@ -54,7 +54,7 @@ export interface Change {
 }
 
 /** The fields that differ between two payloads. */
-export function changesOf(earlier: Uint8Array, later: Uint8Array): readonly Change[] {
+export function changesOf(earlier: Uint8Array, later: Uint8Array): readonly FieldChange[] {
   const [old, fresh] = [fieldsOf(earlier), fieldsOf(later)];
   return [...new Set([...fresh.keys(), ...old.keys()])].flatMap(path => {
     const [before, after] = [old.get(path), fresh.get(path)];

@@ -4,7 +4,7 @@ import { systemClock } from '@godwit/runtime';
 import { type ReadonlySignal, signal } from '@preact/signals';
 import { follow } from './mqtt.ts';
 
-export interface Received {
+export interface TailMessage {
   /** The message's sequence number. */
   readonly number: number;
   readonly atMs: number;
@@ -14,13 +14,13 @@ export interface Received {
 const keptMax = 500;
 
 export class Tail {
-  readonly #messages = signal<readonly Received[]>([]);
+  readonly #messages = signal<readonly TailMessage[]>([]);
   readonly #count = signal(0);
   readonly #error = signal<string | undefined>(undefined);
   readonly #isOpen = signal(false);
   readonly #filter: string;
   /** Messages received since the last render, oldest first. */
-  #fresh: Received[] = [];
+  #fresh: TailMessage[] = [];
   #number = 0;
   #isDue = false;
   #isOver = false;
@@ -31,7 +31,7 @@ export class Tail {
   }
 
   /** The newest first, at most 500. */
-  get messages(): ReadonlySignal<readonly Received[]> {
+  get messages(): ReadonlySignal<readonly TailMessage[]> {
     return this.#messages;
   }
 

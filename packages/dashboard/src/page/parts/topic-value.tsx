@@ -1,5 +1,5 @@
 /** A topic's value beside what changed since the message before it. */
-import { type Change, changesOf, fieldName } from '../format/fields.ts';
+import { changesOf, type FieldChange, fieldName } from '../format/fields.ts';
 import { reading } from '../format/units.ts';
 import { PayloadView } from './payload-view.tsx';
 import { type SimpleColumn, SimpleTable } from './simple-table.tsx';
@@ -14,7 +14,7 @@ function shown(text: string | undefined) {
   );
 }
 
-const columns: readonly SimpleColumn<Change>[] = [
+const columns: readonly SimpleColumn<FieldChange>[] = [
   { title: 'Changed', cell: ({ path }) => <span class="mono">{fieldName(path)}</span> },
   { title: 'From', cell: ({ before }) => shown(before) },
   { title: 'To', cell: ({ after }) => shown(after) },

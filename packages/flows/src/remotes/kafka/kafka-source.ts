@@ -4,7 +4,7 @@ import { flowId } from '../connecting.ts';
 import { textOf, toProperties } from '../record-encoding.ts';
 import type { FlowContext, RemoteConfig, Source } from '../remote.ts';
 import { RemoteError } from '../remote-error.ts';
-import { type Received, SourceBuffer } from '../source-buffer.ts';
+import { type ReceivedRecord, SourceBuffer } from '../source-buffer.ts';
 import { closeBriefly, withTimeout } from '../waiting.ts';
 import { kafkaError, kafkaOptions } from './kafka-connection.ts';
 
@@ -28,7 +28,7 @@ export async function openKafkaSource(
     maxWaitTime: 500,
     highWaterMark: 16,
   });
-  const buffer = new SourceBuffer<Received<Message>>(flow.clock);
+  const buffer = new SourceBuffer<ReceivedRecord<Message>>(flow.clock);
   const fail = (error: unknown): void => buffer.fail(kafkaError(error));
   const close = (): Promise<void> => {
     buffer.close();
@@ -62,7 +62,7 @@ export async function openKafkaSource(
   }
   return {
     read: () => buffer.read(),
-    async done(records: readonly Received<Message>[]) {
+    async done(records: readonly ReceivedRecord<Message>[]) {
       const latest = new Map(records.map(({ message }) => [message.partition, message]));
       const offsets = [...latest.values()].map(({ partition, offset, leaderEpoch }) => ({
         topic,
@@ -96,7 +96,7 @@ const assignBySubscription: GroupPartitionsAssigner = (_leader, members, _topics
 };
 
 /** The key becomes the topic, because a target makes the topic the key. */
-function toRecord(message: Message): Received<Message> {
+function toRecord(message: Message): ReceivedRecord<Message> {
   return {
     topic: textOf(message.key ?? empty) || message.topic,
     payload: message.value ?? empty,

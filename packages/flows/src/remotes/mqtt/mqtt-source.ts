@@ -2,7 +2,7 @@
 import type { Message, SubscribeInit, Subscription } from '@godwit/client';
 import { connectInTurn } from '../connecting.ts';
 import type { FlowContext, RemoteConfig, Source } from '../remote.ts';
-import { type Received, SourceBuffer } from '../source-buffer.ts';
+import { type ReceivedRecord, SourceBuffer } from '../source-buffer.ts';
 import { withTimeout } from '../waiting.ts';
 import { MqttConnection, mqttError } from './mqtt-connection.ts';
 
@@ -56,12 +56,12 @@ function sourceOf(
   subscription: Subscription,
   flow: FlowContext,
 ): Source {
-  const buffer = new SourceBuffer<Received<Message>>(flow.clock);
+  const buffer = new SourceBuffer<ReceivedRecord<Message>>(flow.clock);
   const { client } = connection;
   // MQTT 3 sets the retain flag only on the stored values that each SUBSCRIBE brings, so passing the
   // flag on would keep those values for ever. A session that goes on has had them already.
   const hasHadRetained = client.server?.sessionPresent === true && flow.previousPlace === undefined;
-  const convert = (message: Message): Received<Message> | null => {
+  const convert = (message: Message): ReceivedRecord<Message> | null => {
     if (client.protocolVersion === 5 || !message.retain) return toRecord(message);
     if (!hasHadRetained) return { ...toRecord(message), retain: false };
     message.ack();
@@ -73,7 +73,7 @@ function sourceOf(
   let dropped = 0;
   return {
     read: () => buffer.read(),
-    async done(records: readonly Received<Message>[]) {
+    async done(records: readonly ReceivedRecord<Message>[]) {
       for (const { message } of records) message.ack();
       if (subscription.dropped > dropped) flow.onDropped?.(subscription.dropped - dropped);
       dropped = subscription.dropped;
@@ -85,7 +85,7 @@ function sourceOf(
   };
 }
 
-function toRecord(message: Message): Received<Message> {
+function toRecord(message: Message): ReceivedRecord<Message> {
   const { topic, payload, retain, expiryMs } = message;
   const properties = {
     payloadFormatIndicator: message.payloadFormatIndicator,

@@ -6,7 +6,7 @@ import { flowId } from '../connecting.ts';
 import { decodeProperties, propertiesHeader } from '../record-encoding.ts';
 import type { FlowContext, RemoteConfig, Source } from '../remote.ts';
 import { RemoteError } from '../remote-error.ts';
-import { type Received, SourceBuffer } from '../source-buffer.ts';
+import { type ReceivedRecord, SourceBuffer } from '../source-buffer.ts';
 import { withTimeout } from '../waiting.ts';
 import { connectNats, type JetStreamConnection, natsError, noStream } from './nats-connection.ts';
 import { subjectToTopic } from './nats-subject.ts';
@@ -86,10 +86,10 @@ async function consume(
     max_messages: unacknowledgedMax,
     abort_on_missing_resource: true,
   });
-  const buffer = new SourceBuffer<Received<JsMsg>>(flow.clock);
+  const buffer = new SourceBuffer<ReceivedRecord<JsMsg>>(flow.clock);
   /** Sequence numbers that wait for `done`. The server repeats them while the broker is slow. */
   const held = new Set<number>();
-  const convert = (message: JsMsg): Received<JsMsg> | null => {
+  const convert = (message: JsMsg): ReceivedRecord<JsMsg> | null => {
     if (held.has(message.seq)) return null;
     held.add(message.seq);
     const properties = decodeProperties(message.headers?.get(propertiesHeader) ?? '');
@@ -106,7 +106,7 @@ async function consume(
   void client.closed().then(() => messages.stop());
   return {
     read: () => buffer.read(),
-    async done(records: readonly Received<JsMsg>[]) {
+    async done(records: readonly ReceivedRecord<JsMsg>[]) {
       for (const { message } of records.slice(0, -1)) message.ack();
       await withTimeout(flow.clock, async () => records.at(-1)?.message.ackAck());
       for (const { message } of records) held.delete(message.seq);

@@ -2,7 +2,7 @@
 import { flowId } from '../connecting.ts';
 import { decodeProperties, textOf } from '../record-encoding.ts';
 import type { FlowContext, RemoteConfig, Source, SourceRecord } from '../remote.ts';
-import { type Received, SourceBuffer } from '../source-buffer.ts';
+import { type ReceivedRecord, SourceBuffer } from '../source-buffer.ts';
 import { connectRedis, type RedisConnection, splitPlace } from './redis-connection.ts';
 
 /** The server has to answer this often even without messages, so a dead connection is noticed. */
@@ -99,7 +99,7 @@ async function streamSource(
   };
   return {
     read: () => read().catch(error => (isClosed ? null : Promise.reject(error))),
-    async done(records: readonly Received<Buffer>[]) {
+    async done(records: readonly ReceivedRecord<Buffer>[]) {
       await command('XACK', key, group, ...records.map(record => record.message));
     },
     close() {
@@ -110,7 +110,7 @@ async function streamSource(
 }
 
 /** An entry without the field `payload` becomes a JSON object of its fields, with bytes as base64. */
-function toRecord(key: string, id: Buffer, list: readonly Buffer[]): Received<Buffer> {
+function toRecord(key: string, id: Buffer, list: readonly Buffer[]): ReceivedRecord<Buffer> {
   const fields = new Map<string, Buffer>();
   for (let at = 0; at < list.length; at += 2) fields.set(String(list[at]), list[at + 1]);
   const asJson = (): string =>

@@ -5,16 +5,16 @@
 import { escapeId, escape as literal } from 'mysql2';
 import type { Refusal, TargetOptions } from '../remote.ts';
 import { checkTimeOfDay, plainUtcTime, shownTimeOf, unfit, utcText } from './column-values.ts';
-import { type Column, exactFields, type Row, type TablePlace } from './table-rows.ts';
+import { exactFields, type SqlColumn, type SqlRow, type TablePlace } from './table-rows.ts';
 
-export interface MysqlColumn extends Column {
+export interface MysqlColumn extends SqlColumn {
   readonly isJson: boolean;
   readonly isReadable: boolean;
 }
 
 /** A row as SQL. */
 export interface Tuple {
-  readonly row: Row;
+  readonly row: SqlRow;
   /** The value of each writable column; empty for a deletion. */
   readonly values: readonly string[];
   /** The condition that finds the row, if it is to be deleted or its id is to be looked up. */
@@ -77,7 +77,7 @@ export class MysqlTable {
   }
 
   /** @param bytesMax the room for rows in one statement */
-  tuples(rows: readonly Row[], bytesMax: number): { tuples: Tuple[]; refusals: Refusal[] } {
+  tuples(rows: readonly SqlRow[], bytesMax: number): { tuples: Tuple[]; refusals: Refusal[] } {
     const tuples: Tuple[] = [];
     const refusals: Refusal[] = [];
     for (const row of rows) {
@@ -125,7 +125,7 @@ export class MysqlTable {
     return `insert into ${this.#name} (${names}) values ${rows} ${onDuplicate}`;
   }
 
-  #tupleOf(row: Row): Tuple {
+  #tupleOf(row: SqlRow): Tuple {
     const fields = exactFields(row);
     const sqlOf = (column: MysqlColumn): string =>
       Object.hasOwn(fields, column.name)
@@ -170,8 +170,8 @@ export class MysqlTable {
  * An assignment that changes nothing. Any unique index starts the update of a duplicate, so the
  * subquery raises an error unless the two rows agree in one of `keys`.
  */
-function keyCheck(keys: readonly (readonly Column[])[]): string {
-  const same = ({ name }: Column): string => `${quote(name)} = values(${quote(name)})`;
+function keyCheck(keys: readonly (readonly SqlColumn[])[]): string {
+  const same = ({ name }: SqlColumn): string => `${quote(name)} = values(${quote(name)})`;
   const isSameKey = keys.map(key => key.map(same).join(' and ')).join(' or ');
   const first = quote(keys[0][0].name);
   return `${first} = if(${isSameKey}, ${first}, (select 1 union select 2))`;

@@ -15,7 +15,7 @@ import { RemoteError, toRemoteError } from '../remote-error.ts';
 import { closeBriefly, withTimeout } from '../waiting.ts';
 import { insertKeepingIds } from './mysql-ids.ts';
 import { type MysqlColumn, MysqlTable, quote, type Tuple, tableName } from './mysql-table.ts';
-import { parseTablePlace, type Row, type TablePlace } from './table-rows.ts';
+import { parseTablePlace, type SqlRow, type TablePlace } from './table-rows.ts';
 import {
   connectBySslMode,
   type Database,
@@ -190,7 +190,7 @@ class Mysql implements Database {
     return (await this.#query<ResultSetHeader>(sql)).affectedRows > 0;
   }
 
-  async writeAll(rows: readonly Row[]): Promise<number> {
+  async writeAll(rows: readonly SqlRow[]): Promise<number> {
     const { tuples, refusals } = this.#table.tuples(rows, this.#rowBytesMax);
     let added = 0;
     if (refusals.length > 0) throw new RemoteError('refused', refusals[0].reason);
@@ -203,7 +203,7 @@ class Mysql implements Database {
   }
 
   /** A statement that fails is undone alone, so the rows of a failed part are tried in halves. */
-  async writeSome(rows: readonly Row[]): Promise<Written> {
+  async writeSome(rows: readonly SqlRow[]): Promise<Written> {
     const { tuples, refusals } = this.#table.tuples(rows, this.#rowBytesMax);
     let added = 0;
     let size = tuples.length;

@@ -5,10 +5,10 @@
  */
 import type { Refusal, TargetOptions } from '../remote.ts';
 import { checkTimeOfDay, plainUtcTime, shownTimeOf, utcText } from './column-values.ts';
-import { type Column, exactFields, type Row, type TablePlace } from './table-rows.ts';
+import { exactFields, type SqlColumn, type SqlRow, type TablePlace } from './table-rows.ts';
 
 /** A row of the result of `columnsQuery`. */
-export interface PostgresColumn extends Column {
+export interface PostgresColumn extends SqlColumn {
   /** Leaving the column out of an INSERT may give something other than NULL. */
   readonly hasDefault: boolean;
   /** The type, or for a domain the type below it. */
@@ -19,9 +19,9 @@ export interface PostgresColumn extends Column {
 
 /** Consecutive rows that one statement can write. */
 export interface Statement {
-  readonly rows: readonly Row[];
+  readonly rows: readonly SqlRow[];
   /** The columns that the rows have values for. */
-  readonly columns: readonly Column[];
+  readonly columns: readonly SqlColumn[];
   /** The rows as a JSON array. */
   readonly json: string;
   /** Returns the SQL. @param source an expression for `json`, or for a part of it */
@@ -73,8 +73,8 @@ export class PostgresTable {
   }
 
   /** Writes each time in a form that no setting of the server changes, or refuses its row. */
-  withPlainTimes(all: readonly Row[]): { rows: Row[]; refusals: Refusal[] } {
-    const [rows, refusals]: [Row[], Refusal[]] = [[], []];
+  withPlainTimes(all: readonly SqlRow[]): { rows: SqlRow[]; refusals: Refusal[] } {
+    const [rows, refusals]: [SqlRow[], Refusal[]] = [[], []];
     for (const row of all) {
       try {
         let changed: Record<string, unknown> | undefined;
@@ -95,9 +95,9 @@ export class PostgresTable {
   }
 
   /** Keeps the last row for each key, because one statement cannot change a row twice. */
-  latest(rows: readonly Row[]): readonly Row[] {
+  latest(rows: readonly SqlRow[]): readonly SqlRow[] {
     if (this.#keyColumns.length === 0 || this.#skipsExisting) return rows;
-    const latest = new Map<string, Row>();
+    const latest = new Map<string, SqlRow>();
     for (const row of rows) {
       const fields = exactFields(row);
       const values = this.#keyColumns.map(name => fields[name]);
@@ -110,8 +110,8 @@ export class PostgresTable {
     return [...latest.values()];
   }
 
-  statements(rows: readonly Row[]): Statement[] {
-    const runs: Row[][] = [];
+  statements(rows: readonly SqlRow[]): Statement[] {
+    const runs: SqlRow[][] = [];
     for (const row of rows) {
       const run = runs.at(-1);
       if (run !== undefined && this.#canShareStatement(run[0], row)) run.push(row);
@@ -132,7 +132,7 @@ export class PostgresTable {
   }
 
   /** A default applies only if the statement leaves its column out. */
-  #canShareStatement(a: Row, b: Row): boolean {
+  #canShareStatement(a: SqlRow, b: SqlRow): boolean {
     if (a.isDeletion || b.isDeletion) return a.isDeletion === b.isDeletion;
     return this.#namesWithDefault.every(
       name => Object.hasOwn(a.fields, name) === Object.hasOwn(b.fields, name),
@@ -140,7 +140,7 @@ export class PostgresTable {
   }
 
   /** A `bytea` column gets the bytes of a rule, not the letters of their base64. */
-  #jsonOf(row: Row): string {
+  #jsonOf(row: SqlRow): string {
     const { byteFields } = row.record;
     if (byteFields === undefined) return row.json;
     const fields = { ...exactFields(row) };
@@ -151,7 +151,7 @@ export class PostgresTable {
     return JSON.stringify(fields);
   }
 
-  #insert(columns: readonly Column[], source: string): string {
+  #insert(columns: readonly SqlColumn[], source: string): string {
     const ids = this.#serials.filter(column => !columns.includes(column));
     if (this.#keyColumns.length > 0 && ids.length > 0)
       return this.#insertKeepingIds(columns, ids, source);
@@ -163,8 +163,12 @@ export class PostgresTable {
   }
 
   /** An INSERT draws from a sequence even for a row that exists, unless it names that row's id. */
-  #insertKeepingIds(columns: readonly Column[], ids: readonly Column[], source: string): string {
-    const list = (some: readonly Column[], prefix = ''): string =>
+  #insertKeepingIds(
+    columns: readonly SqlColumn[],
+    ids: readonly SqlColumn[],
+    source: string,
+  ): string {
+    const list = (some: readonly SqlColumn[], prefix = ''): string =>
       some.map(({ name }) => prefix + quote(name)).join();
     const sameKey = this.#keyColumns
       .map(name => `godwit_old.${quote(name)} = godwit_new.${quote(name)}`)
@@ -183,7 +187,7 @@ export class PostgresTable {
       ${this.#skipsExisting ? 'order by godwit_row' : ''} ${onConflict}`;
   }
 
-  #onConflict(given: readonly Column[]): string {
+  #onConflict(given: readonly SqlColumn[]): string {
     const key = this.#keyColumns.length === 0 ? '' : `(${this.#keyColumns.map(quote).join()})`;
     if (this.#skipsExisting) return `on conflict ${key} do nothing`;
     if (key === '') return '';
@@ -193,7 +197,7 @@ export class PostgresTable {
     return `on conflict ${key} do update set ${assignments.join()}`;
   }
 
-  #delete(key: readonly Column[], source: string): string {
+  #delete(key: readonly SqlColumn[], source: string): string {
     const names = key.map(({ name }) => quote(name)).join();
     return `delete from ${this.#name} where (${names}) in (${selectFromJson(key, source)})`;
   }
@@ -250,7 +254,7 @@ end`;
  * PostgreSQL's errors of type name no column, so this block reads the fields of a row one by one. It
  * leaves the index of the first that fails in `godwit_column`; null if none does, or the JSON itself.
  */
-function findColumnBlock(columns: readonly Column[], source: string): string {
+function findColumnBlock(columns: readonly SqlColumn[], source: string): string {
   const reads = columns.map(
     (column, at) =>
       `godwit_column := ${at}; ${selectFromJson([column], source).replace('select', 'perform')};`,
@@ -263,14 +267,14 @@ function findColumnBlock(columns: readonly Column[], source: string): string {
   end;`;
 }
 
-function selectFromJson(columns: readonly Column[], source: string): string {
+function selectFromJson(columns: readonly SqlColumn[], source: string): string {
   const readings = columns.map(readingOf);
   const types = columns.map(({ name }, index) => `${quote(name)} ${readings[index].from}`);
   return `select ${readings.map(({ value }) => value).join()} from json_to_recordset(${source}) as fields(${types.join()})`;
 }
 
 /** The type that a field is read as, and the expression that makes the column's value of it. */
-function readingOf({ name, type, isInteger }: Column): { from: string; value: string } {
+function readingOf({ name, type, isInteger }: SqlColumn): { from: string; value: string } {
   const field = quote(name);
   // Casting through text lets 21.0 and 1e3 pass, and makes 21.5 an error.
   if (isInteger) return { from: 'numeric', value: `trim_scale(${field})::text::${type}` };

@@ -23,7 +23,7 @@ import {
   tableName,
   writeSomeBlock,
 } from './postgres-table.ts';
-import { parseTablePlace, type Row, type TablePlace } from './table-rows.ts';
+import { parseTablePlace, type SqlRow, type TablePlace } from './table-rows.ts';
 import {
   connectBySslMode,
   type Database,
@@ -156,7 +156,7 @@ class Postgres implements Database {
     return (await this.#query(sql, flowId(this.#flow), from, to)).length > 0;
   }
 
-  async writeAll(all: readonly Row[]): Promise<number> {
+  async writeAll(all: readonly SqlRow[]): Promise<number> {
     const { rows, refusals } = this.#table.withPlainTimes(all);
     if (refusals.length > 0) throw new RemoteError('refused', refusals[0].reason);
     let added = 0;
@@ -167,7 +167,7 @@ class Postgres implements Database {
     return added;
   }
 
-  async writeSome(all: readonly Row[]): Promise<Written> {
+  async writeSome(all: readonly SqlRow[]): Promise<Written> {
     const { rows, refusals } = this.#table.withPlainTimes(all);
     let added = 0;
     // Planning the statement anew for each part would take longer than running it.

@@ -10,7 +10,7 @@ export interface TablePlace {
   readonly keyColumns: readonly string[];
 }
 
-export interface Column {
+export interface SqlColumn {
   readonly name: string;
   readonly type: string;
   readonly isInteger: boolean;
@@ -18,7 +18,7 @@ export interface Column {
   readonly isWritable: boolean;
 }
 
-export interface Row {
+export interface SqlRow {
   readonly record: FlowRecord;
   /** The row is to be deleted, and `fields` has its key. */
   readonly isDeletion: boolean;
@@ -41,7 +41,7 @@ export function tableFault(place: string, as: Role): string | null {
 }
 
 /** Parses a row so that `JSON.stringify` gives long numbers back with all their digits. */
-export function exactFields({ json, fields }: Row): Record<string, unknown> {
+export function exactFields({ json, fields }: SqlRow): Record<string, unknown> {
   if (!/[\d.]{16}|\d[eE][+-]?\d{3}/.test(json)) return fields;
   const { rawJSON } = JSON as unknown as { rawJSON(text: string): object };
   return JSON.parse(json, (_name, value, context?: { source: string }) =>
@@ -54,11 +54,11 @@ export function exactFields({ json, fields }: Row): Record<string, unknown> {
 export class TableRows {
   readonly #name: string;
   readonly #keyColumns: readonly string[];
-  readonly #columns: ReadonlyMap<string, Column>;
+  readonly #columns: ReadonlyMap<string, SqlColumn>;
   readonly #ignoresUnknown: boolean;
 
   /** @throws RemoteError, `failed`, if no record could be written */
-  constructor(place: TablePlace, columns: readonly Column[], options: TargetOptions) {
+  constructor(place: TablePlace, columns: readonly SqlColumn[], options: TargetOptions) {
     this.#name = place.names.map(name => JSON.stringify(name)).join('.');
     this.#keyColumns = place.keyColumns;
     this.#columns = new Map(columns.map(column => [column.name, column]));
@@ -71,8 +71,8 @@ export class TableRows {
   }
 
   /** Refuses a payload that is no JSON object, has an unknown field or lacks its key. */
-  parse(records: readonly FlowRecord[]): { rows: Row[]; refusals: Refusal[] } {
-    const rows: Row[] = [];
+  parse(records: readonly FlowRecord[]): { rows: SqlRow[]; refusals: Refusal[] } {
+    const rows: SqlRow[] = [];
     const refusals: Refusal[] = [];
     for (const record of records) {
       const deletes = this.#keyColumns.length > 0 && isDeletion(record);
@@ -84,10 +84,10 @@ export class TableRows {
   }
 
   /** Returns the row, or the reason why there is none. */
-  #row(record: FlowRecord): Row | string {
+  #row(record: FlowRecord): SqlRow | string {
     const json = textOf(record.payload);
     if (json === null) return 'the payload is not UTF-8';
-    const fields = parseJson(json) as Row['fields'];
+    const fields = parseJson(json) as SqlRow['fields'];
     if (typeof fields !== 'object' || fields === null || Array.isArray(fields)) {
       return 'the payload is not a JSON object';
     }
@@ -108,7 +108,7 @@ export class TableRows {
   }
 
   /** For several key columns, the record's key has their values with "/" between them. */
-  #deletion(record: FlowRecord): Row | string {
+  #deletion(record: FlowRecord): SqlRow | string {
     const names = this.#keyColumns;
     const values = names.length === 1 ? [record.key] : record.key.split('/');
     if (values.length !== names.length)

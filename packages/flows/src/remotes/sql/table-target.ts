@@ -13,7 +13,7 @@ import type {
   Target,
 } from '../remote.ts';
 import { RemoteError } from '../remote-error.ts';
-import { type Column, type Row, type TablePlace, TableRows } from './table-rows.ts';
+import { type SqlColumn, type SqlRow, type TablePlace, TableRows } from './table-rows.ts';
 
 /** The table's columns are read again after this time, and before a record is refused. */
 const columnsAgeMsMax = 5000;
@@ -29,7 +29,7 @@ export interface Written {
 /** One connection to a database, for one table. The position is a row of `godwit_flows`. */
 export interface Database {
   /** Later writes use these columns. */
-  readColumns(): Promise<readonly Column[]>;
+  readColumns(): Promise<readonly SqlColumn[]>;
   /** Commits if `work` resolves, and otherwise rolls back. */
   transaction<T>(work: () => Promise<T>): Promise<T>;
   /** Waits for the transaction of an earlier connection, if it is still running. */
@@ -37,9 +37,9 @@ export interface Database {
   /** Resolves with false if the position is not `from`. */
   movePosition(from: string, to: string): Promise<boolean>;
   /** Rejects if any row fails. Resolves with `Written.added`. */
-  writeAll(rows: readonly Row[]): Promise<number>;
+  writeAll(rows: readonly SqlRow[]): Promise<number>;
   /** Writes the rows that it can, and returns the others. */
-  writeSome(rows: readonly Row[]): Promise<Written>;
+  writeSome(rows: readonly SqlRow[]): Promise<Written>;
   /** Whether a row may have caused the error. */
   mayBlameRow(error: unknown): boolean;
   toRemoteError(error: unknown, messageCount: number): RemoteError;
@@ -76,7 +76,7 @@ export class TableTarget implements Target {
   readonly #database: Database;
   readonly #place: TablePlace;
   readonly #flow: FlowContext;
-  #columns: readonly Column[] = [];
+  #columns: readonly SqlColumn[] = [];
   #columnsReadAtMs = 0;
   #rows!: TableRows;
   /** The last write had refusals, so the next one does not try to write all rows at once. */
@@ -192,7 +192,7 @@ export class TableTarget implements Target {
     this.#countSkipped(rows, written);
   }
 
-  #countSkipped(rows: readonly Row[], { refusals, added }: Written): void {
+  #countSkipped(rows: readonly SqlRow[], { refusals, added }: Written): void {
     if (this.#flow.options?.existingRows !== 'skip') return;
     const refused = new Set(refusals.map(({ record }) => record));
     const offered = rows.filter(({ isDeletion, record }) => !isDeletion && !refused.has(record));

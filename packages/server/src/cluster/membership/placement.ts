@@ -22,7 +22,7 @@ export interface HomeFacts {
   readonly hasData: boolean;
 }
 
-export interface Place {
+export interface HomePlace {
   /** The node that should run the home; null if no node is willing. */
   readonly target: string | null;
   /** The nodes that should keep a copy. The holder is not among them. */
@@ -34,7 +34,7 @@ export function placeHomes(
   homes: readonly HomeFacts[],
   nodes: readonly NodeFacts[],
   standbyCount: number,
-): Place[] {
+): HomePlace[] {
   const targets = homes.map(({ holder }) => holder);
   const load = ({ name }: NodeFacts): number => targets.filter(target => target === name).length;
   const leastLoaded = (among: readonly NodeFacts[]): NodeFacts | undefined =>

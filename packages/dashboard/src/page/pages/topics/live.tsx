@@ -2,7 +2,7 @@
 import { useSignal } from '@preact/signals';
 import { useEffect, useMemo, useRef } from 'preact/hooks';
 import { counted } from '../../format/units.ts';
-import { type Received, Tail } from '../../live/tail.ts';
+import { Tail, type TailMessage } from '../../live/tail.ts';
 import { Empty, Failed } from '../../parts/states.tsx';
 import { place, refine } from '../../router.ts';
 import { mayWrite } from '../../session.ts';
@@ -65,7 +65,7 @@ export function Live() {
 
 function Messages({ filter }: { readonly filter: string }) {
   const tail = useMemo(() => new Tail(filter), [filter]);
-  const held = useSignal<readonly Received[] | null>(null);
+  const held = useSignal<readonly TailMessage[] | null>(null);
   useEffect(() => {
     void tail.start();
     return () => tail.stop();

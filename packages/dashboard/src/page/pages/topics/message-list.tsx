@@ -2,14 +2,14 @@
 import { useSignal } from '@preact/signals';
 import { shortPayload } from '../../format/payload.ts';
 import { clockTime } from '../../format/times.ts';
-import type { Received } from '../../live/tail.ts';
+import type { TailMessage } from '../../live/tail.ts';
 import { PayloadView } from '../../parts/payload-view.tsx';
 import { decoded } from './decoded.ts';
 import './message-list.css';
 
 interface Props {
   /** The newest first. */
-  readonly messages: readonly Received[];
+  readonly messages: readonly TailMessage[];
   /** Hides the topic, because all messages share it. */
   readonly isOfOneTopic?: boolean;
 }
@@ -24,7 +24,7 @@ export function MessageList({ messages, isOfOneTopic = false }: Props) {
   );
 }
 
-function MessageRow({ atMs, message }: Received) {
+function MessageRow({ atMs, message }: TailMessage) {
   const { topic, payload, retain } = message;
   const shown = decoded(topic, payload);
   const isOpen = useSignal(false);

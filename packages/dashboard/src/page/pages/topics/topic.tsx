@@ -9,7 +9,7 @@ import { counted } from '../../format/units.ts';
 import type { Value } from '../../live/pulse.ts';
 import { useResource } from '../../live/resource.ts';
 import { seenTopics } from '../../live/seen-topics.ts';
-import { type Received, Tail } from '../../live/tail.ts';
+import { Tail, type TailMessage } from '../../live/tail.ts';
 import { type Fact, Facts } from '../../parts/facts.tsx';
 import { Icon } from '../../parts/icon.tsx';
 import { attempt } from '../../parts/notices.tsx';
@@ -111,7 +111,7 @@ function Details({ name }: { readonly name: string }) {
 }
 
 /** The latest payloads, the newest first, from this page and from the tree. */
-function latestPayloads(received: readonly Received[], earlier: readonly Value[]): Uint8Array[] {
+function latestPayloads(received: readonly TailMessage[], earlier: readonly Value[]): Uint8Array[] {
   // The retained message that a subscription starts with is no news if the tree saw the topic.
   const fresh = received
     .slice(0, 2)
