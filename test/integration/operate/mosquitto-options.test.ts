@@ -5,8 +5,9 @@ import { userInfo } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { until } from '@godwit/testkit';
+import { freePort } from '@godwit/testkit/free-port';
 import mqtt, { type IClientOptions } from 'mqtt';
-import { accepts, ServerProcess, stablePort } from '../../support/remotes/server-process.ts';
+import { accepts, ServerProcess } from '../../support/remotes/server-process.ts';
 import { godwit, Site } from '../../support/site.ts';
 
 const qos1 = { qos: 1 } as const;
@@ -90,7 +91,7 @@ async function checkQueue(
 
 test('mount_point and queue_qos0_messages work as in Mosquitto, also after migration', async () => {
   await using site = new Site();
-  const [plain, mounted] = [await stablePort(), await stablePort()];
+  const [plain, mounted] = [await freePort(), await freePort()];
   site.write('acl', 'topic deny büro/lock\ntopic readwrite #\n');
   const conf = site.write(
     'mosquitto.conf',

@@ -3,10 +3,10 @@ import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { eventually, until } from '@godwit/testkit';
 import { Fixture } from '@godwit/testkit/fixture';
+import { freePort } from '@godwit/testkit/free-port';
 import { isInstalled, skipWhereMissing } from '../../support/installed.ts';
 import { type Redis, startRedis, startSentinel } from '../../support/remotes/redis.ts';
 import { startFlow } from '../../support/remotes/running-flow.ts';
-import { stablePort } from '../../support/remotes/server-process.ts';
 import {
   openSource,
   openTarget,
@@ -53,7 +53,7 @@ describe('Redis with several servers', { skip, concurrency: true }, () => {
 
   test('a flow finds its key in a cluster, and follows it to another node', async t => {
     const fixture = new Fixture(t);
-    const busPorts = [await stablePort(), await stablePort()];
+    const busPorts = [await freePort(), await freePort()];
     const nodes = await Promise.all(
       busPorts.map(async port =>
         fixture.own(await startRedis({ 'cluster-enabled': 'yes', 'cluster-port': port })),

@@ -3,10 +3,11 @@ import { execFile } from 'node:child_process';
 import { userInfo } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
+import { freePort } from '@godwit/testkit/free-port';
 import { condaPrograms, debianProgram } from '../install.ts';
 import { startOwned } from '../start-owned.ts';
 import { makeCertificate } from './certificate.ts';
-import { ServerProcess, stablePort } from './server-process.ts';
+import { ServerProcess } from './server-process.ts';
 import { lacks, password, type RemoteUnderTest } from './test-remote.ts';
 
 export type Mariadb = Awaited<ReturnType<typeof startMariadb>>;
@@ -36,7 +37,7 @@ export function startMariadb({ hasTls = true, isMysql = false, more = [] as stri
     // The core packages have no service.
     debianProgram('mariadb-install-db', 'mariadb-server-core');
     debianProgram('mariadb', 'mariadb-client-core');
-    const [folder, port] = [fixture.folder, await stablePort()];
+    const [folder, port] = [fixture.folder, await freePort()];
     const certificate = makeCertificate(folder);
     const socket = `--socket=${join(folder, 'socket')}`;
     const common = [

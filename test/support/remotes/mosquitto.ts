@@ -4,10 +4,11 @@ import { writeFileSync } from 'node:fs';
 import { userInfo } from 'node:os';
 import { join } from 'node:path';
 import type { Fixture } from '@godwit/testkit/fixture';
+import { freePort } from '@godwit/testkit/free-port';
 import mqtt, { type IClientOptions, type IPublishPacket, type MqttClient } from 'mqtt';
 import { startOwned } from '../start-owned.ts';
 import { makeCertificate } from './certificate.ts';
-import { accepts, ServerProcess, stablePort } from './server-process.ts';
+import { accepts, ServerProcess } from './server-process.ts';
 import { password, type RemoteUnderTest } from './test-remote.ts';
 
 export type Mosquitto = Awaited<ReturnType<typeof startMosquitto>>;
@@ -38,7 +39,7 @@ export function mosquittoUnderTest(version: '5' | '3.1.1'): RemoteUnderTest {
 
 export function startMosquitto(version = '5') {
   return startOwned(async fixture => {
-    const [folder, port, tlsPort] = [fixture.folder, await stablePort(), await stablePort()];
+    const [folder, port, tlsPort] = [fixture.folder, await freePort(), await freePort()];
     const certificate = makeCertificate(folder);
     const username = 'site7';
     execFileSync('mosquitto_passwd', ['-c', '-b', join(folder, 'passwords'), username, password]);

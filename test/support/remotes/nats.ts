@@ -1,9 +1,11 @@
 /** A real NATS server with JetStream. */
+
+import { freePort } from '@godwit/testkit/free-port';
 import { DiscardPolicy, type JetStreamManager, jetstreamManager } from '@nats-io/jetstream';
 import { connect } from '@nats-io/transport-node';
 import { startOwned } from '../start-owned.ts';
 import type { Certificate } from './certificate.ts';
-import { ServerProcess, stablePort } from './server-process.ts';
+import { ServerProcess } from './server-process.ts';
 import {
   type BarredPlace,
   keyCount,
@@ -31,7 +33,7 @@ export const natsUnderTest: RemoteUnderTest = {
 
 export function startNats(certificate?: Certificate) {
   return startOwned(async fixture => {
-    const port = await stablePort();
+    const port = await freePort();
     const manage = async <T>(use: (manager: JetStreamManager) => Promise<T>): Promise<T> => {
       const tls = certificate && { ca: certificate.cert, host: '127.0.0.1' };
       const client = await connect({

@@ -3,9 +3,10 @@ import { execFile, execFileSync } from 'node:child_process';
 import { appendFileSync, chownSync, globSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
+import { freePort } from '@godwit/testkit/free-port';
 import { startOwned } from '../start-owned.ts';
 import { makeCertificate } from './certificate.ts';
-import { ServerProcess, stablePort } from './server-process.ts';
+import { ServerProcess } from './server-process.ts';
 import { lacks, password, type RemoteUnderTest } from './test-remote.ts';
 
 export type Postgres = Awaited<ReturnType<typeof startPostgres>>;
@@ -27,7 +28,7 @@ export const postgresUnderTest: RemoteUnderTest = {
 
 export function startPostgres(ssl: 'on' | 'off' = 'on', host = '127.0.0.1') {
   return startOwned(async fixture => {
-    const [folder, port] = [fixture.folder, await stablePort()];
+    const [folder, port] = [fixture.folder, await freePort()];
     const certificate = makeCertificate(folder);
     const program = (name: string): string => join(initdb!, '..', name);
     // PostgreSQL does not run as root.

@@ -4,10 +4,11 @@ import { execFile } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
+import { freePort } from '@godwit/testkit/free-port';
 import { createClient } from '@redis/client';
 import { startOwned } from '../start-owned.ts';
 import { makeCertificate } from './certificate.ts';
-import { ServerProcess, stablePort } from './server-process.ts';
+import { ServerProcess } from './server-process.ts';
 import {
   type BarredPlace,
   keyCount,
@@ -36,7 +37,7 @@ export const redisUnderTest: RemoteUnderTest = {
 
 export function startRedis(more: Record<string, string | number> = {}) {
   return startOwned(async fixture => {
-    const [folder, port, tlsPort] = [fixture.folder, await stablePort(), await stablePort()];
+    const [folder, port, tlsPort] = [fixture.folder, await freePort(), await freePort()];
     const certificate = makeCertificate(folder);
     const cli = async (...args: string[]) => {
       const options = ['-p', `${port}`, '-a', password, '--json'];
@@ -135,7 +136,7 @@ async function barredPlaces(
 /** A sentinel without a password, which knows the server at `primaryPort` as `my.main`. */
 export function startSentinel(primaryPort: number) {
   return startOwned(async fixture => {
-    const [folder, port] = [fixture.folder, await stablePort()];
+    const [folder, port] = [fixture.folder, await freePort()];
     const file = join(folder, 'sentinel.conf');
     writeFileSync(
       file,

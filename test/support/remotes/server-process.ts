@@ -3,38 +3,17 @@
 import { spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import { readdirSync, readFileSync } from 'node:fs';
-import { connect, createServer } from 'node:net';
+import { connect } from 'node:net';
 import { systemClock } from '@godwit/runtime';
 import { eventually } from '@godwit/testkit';
 import type { Fixture } from '@godwit/testkit/fixture';
-import { freePort } from '@godwit/testkit/free-port';
 import { Program, type ProgramOptions } from '@godwit/testkit/program';
 
 const started = new Set<ServerProcess>();
-const givenPorts = new Set<number>();
 
 process.once('exit', () => {
   for (const server of started) server.signal('SIGKILL');
 });
-
-/**
- * Returns a free port below the range that the system hands out, so that no other socket takes
- * it while its server is down.
- */
-export async function stablePort(): Promise<number> {
-  for (;;) {
-    const port = 12_000 + ((await freePort()) % 18_000);
-    if (givenPorts.has(port)) continue;
-    givenPorts.add(port);
-    const server = createServer().listen(port, '127.0.0.1');
-    const isFree = await once(server, 'listening').then(
-      () => true,
-      () => false,
-    );
-    await new Promise(resolve => server.close(resolve));
-    if (isFree) return port;
-  }
-}
 
 /** Rejects unless the port accepts a connection. */
 export async function accepts(port: number): Promise<void> {

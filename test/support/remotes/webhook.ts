@@ -2,9 +2,9 @@
 import { once } from 'node:events';
 import * as http from 'node:http';
 import * as https from 'node:https';
+import { freePort } from '@godwit/testkit/free-port';
 import { startOwned } from '../start-owned.ts';
 import type { Certificate } from './certificate.ts';
-import { stablePort } from './server-process.ts';
 import { lacks, password, type RemoteUnderTest } from './test-remote.ts';
 
 export type Webhook = Awaited<ReturnType<typeof startWebhook>>;
@@ -31,7 +31,7 @@ export const webhookUnderTest: RemoteUnderTest = {
 
 export function startWebhook(certificate?: Certificate) {
   return startOwned(async fixture => {
-    const port = await stablePort();
+    const port = await freePort();
     const requests: Request[] = [];
     let isFrozen = false;
     const server = certificate ? https.createServer(certificate) : http.createServer();

@@ -1,9 +1,10 @@
 /** Starts MQTT servers that others wrote, each on 127.0.0.1 with its default limits. */
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { freePort } from '@godwit/testkit/free-port';
 import { startMosquitto } from '@godwit/testkit/mosquitto';
 import { debianProgram, mavenClassPath } from '../../support/install.ts';
-import { accepts, ServerProcess, stablePort } from '../../support/remotes/server-process.ts';
+import { accepts, ServerProcess } from '../../support/remotes/server-process.ts';
 import { type Server, startAedes } from '../../support/server.ts';
 import { startOwned } from '../../support/start-owned.ts';
 
@@ -42,7 +43,7 @@ function serve(
 
 async function startNats(): Promise<Server> {
   debianProgram('nats-server');
-  const port = await stablePort();
+  const port = await freePort();
   return serve(port, ['nats-server', '-c', 'nats.conf'], {
     'nats.conf': `server_name: one
       listen: "127.0.0.1:-1"
@@ -63,7 +64,7 @@ function java(artifact: string): string[] {
 }
 
 async function startMoquette(): Promise<Server> {
-  const port = await stablePort();
+  const port = await freePort();
   return serve(port, java('io.moquette:moquette-broker:0.17'), {
     'Main.java': `class Main { public static void main(String[] args) throws Exception {
       var settings = new java.util.Properties();
@@ -77,7 +78,7 @@ async function startMoquette(): Promise<Server> {
 }
 
 async function startHiveMq(): Promise<Server> {
-  const port = await stablePort();
+  const port = await freePort();
   return serve(port, java('com.hivemq:hivemq-community-edition-embedded:2024.3'), {
     'config.xml': `<hivemq>
       <listeners><tcp-listener><port>${port}</port><bind-address>127.0.0.1</bind-address></tcp-listener></listeners>
@@ -95,7 +96,7 @@ async function startHiveMq(): Promise<Server> {
 
 async function startRabbitMq(): Promise<Server> {
   debianProgram('rabbitmq-server');
-  const [port, mapperPort, nodePort] = [await stablePort(), await stablePort(), await stablePort()];
+  const [port, mapperPort, nodePort] = [await freePort(), await freePort(), await freePort()];
   return startOwned(async fixture => {
     // Erlang would otherwise start a port mapper that outlives the test.
     fixture.own(

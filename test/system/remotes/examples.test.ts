@@ -6,13 +6,14 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { eventually } from '@godwit/testkit';
 import { Fixture } from '@godwit/testkit/fixture';
+import { freePort } from '@godwit/testkit/free-port';
 import { mavenClassPath } from '../../support/install.ts';
 import { makeCertificate } from '../../support/remotes/certificate.ts';
 import { startMosquitto } from '../../support/remotes/mosquitto.ts';
 import { startNats } from '../../support/remotes/nats.ts';
 import { startPostgres } from '../../support/remotes/postgres.ts';
 import { startRedis } from '../../support/remotes/redis.ts';
-import { ServerProcess, stablePort } from '../../support/remotes/server-process.ts';
+import { ServerProcess } from '../../support/remotes/server-process.ts';
 import { startWebhook } from '../../support/remotes/webhook.ts';
 import { becomes, burstAndBacklog, example, startFlowBroker } from './support/flow-broker.ts';
 import { javaOptions, startKafka } from './support/kafka.ts';
@@ -125,7 +126,7 @@ test('Kafka', async t => {
 
   await t.test('telemetry arrives although the first server is down', async () => {
     const block = example('remotes.md', 'Kafka', {
-      'a.example:9092': `127.0.0.1:${await stablePort()}`,
+      'a.example:9092': `127.0.0.1:${await freePort()}`,
       'b.example:9092': kafka.plainAddress,
     });
     await using broker = await startFlowBroker(block('toml'));

@@ -6,8 +6,9 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { eventually } from '@godwit/testkit';
+import { freePort } from '@godwit/testkit/free-port';
 import mqtt from 'mqtt';
-import { accepts, ServerProcess, stablePort } from '../../../support/remotes/server-process.ts';
+import { accepts, ServerProcess } from '../../../support/remotes/server-process.ts';
 import { password, range } from '../../../support/remotes/test-remote.ts';
 import { startOwned } from '../../../support/start-owned.ts';
 
@@ -47,7 +48,7 @@ export function example(
  */
 export function startFlowBroker(toml: string, caFile?: string) {
   return startOwned(async fixture => {
-    const [folder, port, adminPort] = [fixture.folder, await stablePort(), await stablePort()];
+    const [folder, port, adminPort] = [fixture.folder, await freePort(), await freePort()];
     const [configFile, secretFile] = [join(folder, 'godwit.toml'), join(folder, 'secret')];
     const base = `[storage]\ndataDir = "${folder}/data"\n[admin]\nrequestsPerSecondMax = 1000\n`;
     writeFileSync(secretFile, `${password}\n`, { mode: 0o600 });

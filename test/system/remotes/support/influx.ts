@@ -2,8 +2,9 @@
 import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { freePort } from '@godwit/testkit/free-port';
 import { debianFiles } from '../../../support/install.ts';
-import { ServerProcess, stablePort } from '../../../support/remotes/server-process.ts';
+import { ServerProcess } from '../../../support/remotes/server-process.ts';
 import { password } from '../../../support/remotes/test-remote.ts';
 import { startOwned } from '../../../support/start-owned.ts';
 
@@ -17,11 +18,11 @@ interface Answer {
 export function startInflux() {
   return startOwned(async fixture => {
     const program = join(debianFiles('influxdb'), 'usr/bin/influxd');
-    const [cwd, port] = [fixture.folder, await stablePort()];
+    const [cwd, port] = [fixture.folder, await freePort()];
     writeFileSync(
       join(cwd, 'influxdb.conf'),
       `reporting-disabled = true
-bind-address = "127.0.0.1:${await stablePort()}"
+bind-address = "127.0.0.1:${await freePort()}"
 [meta]
 dir = "meta"
 [data]

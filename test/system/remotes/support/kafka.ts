@@ -5,10 +5,11 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { eventually } from '@godwit/testkit';
+import { freePort } from '@godwit/testkit/free-port';
 import { Admin, Consumer, type Message, Producer } from '@platformatic/kafka';
 import { mavenClassPath } from '../../../support/install.ts';
 import { makeCertificate } from '../../../support/remotes/certificate.ts';
-import { accepts, ServerProcess, stablePort } from '../../../support/remotes/server-process.ts';
+import { accepts, ServerProcess } from '../../../support/remotes/server-process.ts';
 import { lacks, password, type RemoteUnderTest } from '../../../support/remotes/test-remote.ts';
 import { startOwned } from '../../../support/start-owned.ts';
 
@@ -35,7 +36,7 @@ export function startKafka() {
     const java = [...javaOptions, '-cp', mavenClassPath('org.apache.kafka:kafka_2.13:4.1.0')];
     const { folder } = fixture;
     const certificate = makeCertificate(folder);
-    const [plain, sasl, tls, controller] = await Promise.all([1, 2, 3, 4].map(stablePort));
+    const [plain, sasl, tls, controller] = await Promise.all([1, 2, 3, 4].map(freePort));
     const security = 'org.apache.kafka.common.security';
     writeFileSync(join(folder, 'keys.pem'), certificate.key + certificate.cert);
     writeFileSync(

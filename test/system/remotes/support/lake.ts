@@ -4,8 +4,9 @@ import { execFile } from 'node:child_process';
 import { existsSync, mkdirSync, readdirSync, writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { promisify } from 'node:util';
+import { freePort } from '@godwit/testkit/free-port';
 import { condaPrograms } from '../../../support/install.ts';
-import { accepts, ServerProcess, stablePort } from '../../../support/remotes/server-process.ts';
+import { accepts, ServerProcess } from '../../../support/remotes/server-process.ts';
 import { lacks, password, type RemoteUnderTest } from '../../../support/remotes/test-remote.ts';
 import { startOwned } from '../../../support/start-owned.ts';
 
@@ -41,10 +42,10 @@ async function storeFlagsOf(dir: string, filerPort: number, filerGrpcPort: numbe
     'master.telemetry': false,
     'master.peers': 'none',
     'master.volumeSizeLimitMB': 64,
-    'master.port': await stablePort(),
-    'master.port.grpc': await stablePort(),
-    'volume.port': await stablePort(),
-    'volume.port.grpc': await stablePort(),
+    'master.port': await freePort(),
+    'master.port.grpc': await freePort(),
+    'volume.port': await freePort(),
+    'volume.port.grpc': await freePort(),
     'volume.max': 32,
     'volume.minFreeSpace': '10MiB',
     'filer.port': filerPort,
@@ -57,8 +58,8 @@ export function startS3() {
   return startOwned(async fixture => {
     const weed = [join(condaPrograms('seaweedfs=4.18'), 'weed'), '-logtostderr'];
     const cwd = fixture.folder;
-    const [port, filerPort] = [await stablePort(), await stablePort()];
-    const filerGrpcPort = await stablePort();
+    const [port, filerPort] = [await freePort(), await freePort()];
+    const filerGrpcPort = await freePort();
     const filer = `http://127.0.0.1:${filerPort}`;
     const storeFlags = await storeFlagsOf(cwd, filerPort, filerGrpcPort);
     const createBucket = async (): Promise<void> =>
@@ -75,7 +76,7 @@ export function startS3() {
     const gatewayFlags = flags({
       'ip.bind': '127.0.0.1',
       port,
-      'port.grpc': await stablePort(),
+      'port.grpc': await freePort(),
       'port.iceberg': 0,
       filer: `127.0.0.1:${filerPort}.${filerGrpcPort}`,
       config: 's3.json',
