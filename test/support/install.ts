@@ -2,9 +2,9 @@
  * Installs the programs that the system tests need, from Debian, conda-forge and Maven Central.
  * Downloads are kept in the user's cache folder, so only the first run waits for them.
  */
-import { spawnSync } from 'node:child_process';
+import { execFileSync, spawnSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
-import { existsSync, mkdirSync, rmSync, writeFileSync } from 'node:fs';
+import { closeSync, existsSync, mkdirSync, openSync, rmSync, writeFileSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { join } from 'node:path';
 
@@ -20,25 +20,48 @@ function run(command: string, args: readonly string[]): void {
   if (status !== 0) throw new Error(`${command} ${args.join(' ')} failed:\n${stdout}${stderr}`);
 }
 
+const readyPrograms = new Set<string>();
+
+/** Calls `install` when no other test process holds the lock `name`. */
+function withLock(name: string, install: () => void): void {
+  mkdirSync(cacheFolder, { recursive: true });
+  const lock = openSync(join(cacheFolder, `${name}.lock`), 'w');
+  try {
+    // The lock belongs to the open file, so it outlasts the command and ends with this process.
+    execFileSync('flock', ['0'], { stdio: [lock] });
+    install();
+  } finally {
+    closeSync(lock);
+  }
+}
+
 /** Returns the cache folder for `names`. Calls `install` to fill it unless an earlier run has. */
 export function cachedFolder(names: readonly string[], install: (folder: string) => void): string {
   const hash = createHash('sha256').update(names.join('\n')).digest('hex').slice(0, 12);
   const folder = join(cacheFolder, hash);
   const marker = join(folder, '.installed');
   if (existsSync(marker)) return folder;
-  rmSync(folder, { recursive: true, force: true });
-  mkdirSync(folder, { recursive: true });
-  install(folder);
-  writeFileSync(marker, names.join('\n'));
+  withLock(hash, () => {
+    if (existsSync(marker)) return;
+    rmSync(folder, { recursive: true, force: true });
+    mkdirSync(folder, { recursive: true });
+    install(folder);
+    writeFileSync(marker, names.join('\n'));
+  });
   return folder;
 }
 
 /** Installs the Debian package `name` unless `command` is on the PATH. Installing needs root. */
 export function debianProgram(command: string, name: string = command): void {
-  if (spawnSync('sh', ['-c', 'command -v "$0"', command]).status === 0) return;
-  const options = ['-q', '-y', '-o', 'DPkg::Lock::Timeout=300'];
-  run('apt-get', [...options, 'update']);
-  run('apt-get', [...options, 'install', '--no-install-recommends', name]);
+  if (readyPrograms.has(command)) return;
+  // A command is on the PATH before its installation has ended, so look under the lock.
+  withLock('apt', () => {
+    if (spawnSync('sh', ['-c', 'command -v "$0"', command]).status === 0) return;
+    const options = ['-q', '-y', '-o', 'DPkg::Lock::Timeout=300'];
+    run('apt-get', [...options, 'update']);
+    run('apt-get', [...options, 'install', '--no-install-recommends', name]);
+  });
+  readyPrograms.add(command);
 }
 
 /** Unpacks a Debian package without installing it, which would start its service. Returns the folder. */
@@ -61,17 +84,10 @@ export function pythonWith(library: string): string[] {
 
 /** Installs packages from conda-forge with micromamba. Returns the folder of their programs. */
 export function condaPrograms(...packages: string[]): string {
-  const folder = cachedFolder(packages, target =>
-    run('micromamba', [
-      'create',
-      '-y',
-      '-p',
-      join(target, 'env'),
-      '-c',
-      'conda-forge',
-      ...packages,
-    ]),
-  );
+  const folder = cachedFolder(packages, target => {
+    const options = ['-y', '-p', join(target, 'env'), '-c', 'conda-forge'];
+    withLock('conda', () => run('micromamba', ['create', ...options, ...packages]));
+  });
   return join(folder, 'env', 'bin');
 }
 
@@ -88,7 +104,8 @@ export function mavenClassPath(...artifacts: string[]): string {
         `<dependencies>${dependencies.join('')}</dependencies></project>`,
     );
     const goal = 'org.apache.maven.plugins:maven-dependency-plugin:3.8.1:copy-dependencies';
-    run('mvn', ['-B', '-q', '-f', pom, goal, '-DoutputDirectory=jars', '-Dmdep.prependGroupId']);
+    const options = ['-DoutputDirectory=jars', '-Dmdep.prependGroupId'];
+    withLock('maven', () => run('mvn', ['-B', '-q', '-f', pom, goal, ...options]));
   });
   return join(folder, 'jars', '*');
 }

@@ -1,15 +1,16 @@
 /** `godwit serve` with a dashboard and somebody who may sign in, in a process of its own. */
 
 import { equal } from 'node:assert/strict';
-import { execFileSync } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
 import { Fixture } from '@godwit/testkit/fixture';
+import { ensureDashboard } from '../../../tools/ensure-dashboard.mjs';
 import { launcher } from '../site.ts';
 
 const root = fileURLToPath(new URL('../../..', import.meta.url));
 
+/** Builds the page only if it is outdated, because other tests may be reading it. */
 export function buildDashboard(): void {
-  execFileSync('npm', ['run', '--silent', 'build:dashboard'], { cwd: root });
+  ensureDashboard(root);
 }
 
 /** The dashboard's test users: one with full access, one read-only, and one who manages access. */
