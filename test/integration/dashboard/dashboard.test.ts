@@ -7,12 +7,12 @@ import { deepEqual, equal, match, ok, rejects } from 'node:assert/strict';
 import { readdirSync, statSync } from 'node:fs';
 import { appendFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { before, suite, test } from 'node:test';
+import { suite, test } from 'node:test';
 import { connect } from '@godwit/client/node';
 import { dashboardFolder } from '@godwit/dashboard';
 import { until } from '@godwit/testkit';
 import { chromiumMissing, Visitor } from '../../support/dashboard/browser.ts';
-import { buildDashboard, doorkeeper, reader, user } from '../../support/dashboard/godwit.ts';
+import { doorkeeper, reader, user } from '../../support/dashboard/godwit.ts';
 import { nginxMissing, nginxSetups, startNginx } from '../../support/dashboard/nginx.ts';
 import { looks, sharedPlant } from '../../support/dashboard/shared-plant.ts';
 import { signInProxy } from '../../support/dashboard/sign-in-proxy.ts';
@@ -22,8 +22,6 @@ const timeout = 300_000;
 /** Guards against accidents, such as a library that comes in unnoticed. Raise them for a reason. */
 const watchingBytesMax = 150_000;
 const managingBytesMax = 75_000;
-
-before(buildDashboard);
 
 test('watching downloads less than 150 kB, and managing and decoding less than 75 kB more', () => {
   const folder = dashboardFolder();

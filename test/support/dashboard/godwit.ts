@@ -1,17 +1,8 @@
 /** `godwit serve` with a dashboard and somebody who may sign in, in a process of its own. */
 
 import { equal } from 'node:assert/strict';
-import { fileURLToPath } from 'node:url';
 import { Fixture } from '@godwit/testkit/fixture';
-import { ensureDashboard } from '../../../tools/ensure-dashboard.mjs';
 import { launcher } from '../site.ts';
-
-const root = fileURLToPath(new URL('../../..', import.meta.url));
-
-/** Builds the page only if it is outdated, because other tests may be reading it. */
-export function buildDashboard(): void {
-  ensureDashboard(root);
-}
 
 /** The dashboard's test users: one with full access, one read-only, and one who manages access. */
 export const user = { name: 'anna', password: 'low tide' } as const;

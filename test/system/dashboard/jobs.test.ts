@@ -11,7 +11,7 @@ import { Fixture } from '@godwit/testkit/fixture';
 import mqtt from 'mqtt';
 import type { Browser, Locator, Page } from 'playwright-core';
 import { chromiumMissing, field, Visitor } from '../../support/dashboard/browser.ts';
-import { buildDashboard, Godwit, reader, user } from '../../support/dashboard/godwit.ts';
+import { Godwit, reader, user } from '../../support/dashboard/godwit.ts';
 import { crowd, deviceList, House, houseConfig, housePassword, thermometer } from './house.ts';
 
 const config = `${houseConfig}
@@ -355,7 +355,6 @@ async function fitting(): Promise<void> {
 suite('the jobs of the dashboard', { skip: chromiumMissing, timeout: 600_000 }, () => {
   const fixture = new Fixture({ after });
   before(async () => {
-    buildDashboard();
     godwit = fixture.own(await Godwit.start(config));
     house = fixture.own(await House.start(godwit));
     browser = fixture.own(await Visitor.launch());

@@ -1,9 +1,9 @@
 /** Every page of the dashboard in each size and colour scheme, and its longer forms, in Debian's chromium. */
 import { deepEqual, equal } from 'node:assert/strict';
-import { before, suite, test } from 'node:test';
+import { suite, test } from 'node:test';
 import { connect } from '@godwit/client/node';
 import { chromiumMissing, Visitor } from '../../support/dashboard/browser.ts';
-import { buildDashboard, Godwit, user } from '../../support/dashboard/godwit.ts';
+import { Godwit, user } from '../../support/dashboard/godwit.ts';
 import { desktop, looks, sharedPlant } from '../../support/dashboard/shared-plant.ts';
 import { testDecoding, testFlowPages } from './flow-pages.ts';
 import { testSettingPages } from './setting-pages.ts';
@@ -36,8 +36,6 @@ const pages = [
   ['/audit', 'added the user hall-north'],
   ['/configuration', 'acl.file'],
 ] as const;
-
-before(buildDashboard);
 
 suite('the pages of the dashboard', { skip: chromiumMissing }, () => {
   const shared = sharedPlant();
