@@ -50,7 +50,7 @@ suite('the image', { skip: skipWithoutRoot(), timeout: 1_800_000 }, () => {
     match(await host.run('docker exec broker cat /proc/1/maps'), /linux-\w+\.node/);
     match(await host.run('docker exec broker nats-server --version'), /v2\./);
     match(await host.run('docker exec broker cat /etc/godwit/godwit.toml'), /"\/var\/lib\/godwit"/);
-    await host.run('docker kill -s HUP broker');
+    await host.run(printed('kill -HUP'));
     await host.until('docker logs broker 2>&1 | grep "configuration was read again"');
     equal(await host.run('docker stop broker > /dev/null; docker wait broker'), '0\n');
     await start(`-v godwit:/var/lib/godwit ${open}`);
