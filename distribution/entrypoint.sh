@@ -1,6 +1,11 @@
 #!/bin/sh
 # The image's entry point. Without a command, it serves with the first configuration that exists.
 [ $# -eq 0 ] || exec godwit "$@"
+# Only a warning, because Compose mounts this folder even if it holds no configuration.
+if [ -d /etc/godwit-compose ] && [ ! -x /etc/godwit-compose ]; then
+  echo "godwit: user $(id -u) cannot enter the folder of the Compose file, so a godwit.toml there is ignored;" \
+    'to use one, run "chmod o+x ." in that folder on the host' >&2
+fi
 for file in /etc/godwit-compose/godwit.toml /etc/godwit/godwit.toml; do
   [ ! -e $file ] || exec godwit serve --config $file --data-dir /var/lib/godwit
 done

@@ -78,6 +78,19 @@ suite('the image', { skip: skipWithoutRoot(), timeout: 1_800_000 }, () => {
     await host.run(anonymous);
   });
 
+  test('warns when it cannot look for a file beside the Compose file', async () => {
+    host.write('private/godwit.toml', '[[listeners]]\nport = 1884');
+    const folder = host.path('private');
+    const mount = `-v ${folder}:/etc/godwit-compose:ro`;
+    await host.run(`chmod 700 ${folder}`);
+    const log = await start(mount);
+    const [, remedy] = /godwit\.toml there is ignored.* run "(.*)"/.exec(log) ?? fail(log);
+    await host.run(`docker stop broker; cd ${folder}; ${remedy}`);
+    const mended = await start(mount);
+    match(mended, /listening on \S+:1884/);
+    doesNotMatch(mended, /is ignored/);
+  });
+
   test('volumes that belong to root get a remedy that works', async () => {
     const [data, etc] = [host.path('data'), host.path('etc')];
     await host.run(`mkdir ${data} ${etc}`);
