@@ -54,7 +54,10 @@ export class Report {
       } else if (this.#isVerbose) process.stdout.write(event.text);
       else output = (output + event.text).slice(-outputLengthMax);
     });
-    if (counts.failed > 0 && output !== '') this.#print(`${name} printed:\n${indented(output)}\n`);
+    if (counts.failed > 0 && output !== '') {
+      const part = output.length === outputLengthMax ? ' (only the end; --verbose shows all)' : '';
+      this.#print(`${name} printed${part}:\n${indented(output)}\n`);
+    }
     this.#running.delete(name);
     this.#finished += 1;
     const mark = counts.failed > 0 ? styleText('red', '✖') : styleText('green', '✔');
@@ -76,7 +79,8 @@ export class Report {
     clearInterval(this.#reminder);
     if (failed > 0) console.log(`\nFailed, with the details above:\n${this.#failures.join('\n')}`);
     console.log(`\nFinished in ${secondsSince(this.#startMs)}.`);
-    console.log(`${passed} passed, ${failed} failed, ${skipped} skipped`);
+    if (passed + failed + skipped > 0)
+      console.log(`${passed} passed, ${failed} failed, ${skipped} skipped`);
     return failed === 0;
   }
 
