@@ -26,7 +26,13 @@ export {
 export { Broker } from './broker.ts';
 export { type PublishRatePolicy, publishRatePolicies } from './connection/inbound-rate.ts';
 export type { DryRun } from './control/dry-run.ts';
-export { formatOfUser, homeOwner, homesFormat, settingsFormat } from './format/session-record.ts';
+export {
+  formatOfUser,
+  homeOwner,
+  homesFormat,
+  readerKey,
+  settingsFormat,
+} from './format/session-record.ts';
 export type {
   AuthChallenge,
   AuthExchange,

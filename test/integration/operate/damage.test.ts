@@ -6,7 +6,7 @@ import { test } from 'node:test';
 import { repairStore, verifyStore } from '@godwit/server/data';
 import { eventually, until } from '@godwit/testkit';
 import { nativeMissing } from '@godwit/transport-linux';
-import { type Json, Site } from '../../support/site.ts';
+import { godwit, type Json, Site } from '../../support/site.ts';
 
 const storage = '[storage]\ndataDir = "@/data"\n';
 
@@ -187,4 +187,27 @@ test('a scheduled backup sets aside damage that nobody has read, and succeeds', 
     await verifyStore(join(site.path('backups'), name));
   });
   assert.match(readdirSync(site.dataDir).join(), /queue-q-00000001\S+lost-2\.damaged/);
+});
+
+test('repair reports each user, session and message once, and no session of its own', {
+  skip: nativeMissing() ?? false,
+}, async t => {
+  const site = new Site(t);
+  const rest = `[auth]\nallowAnonymous = "always"
+    [[authenticators]]\ntype = "store"\n[[streams]]\nname = "s"\nfilter = "t"`;
+  await site.start(storage + rest);
+  await site.api('/api/v1/users', 'POST', { name: 'ada', password: 'engine' });
+  const sender = await site.connect('sender', { protocolVersion: 4, clean: false });
+  // The stream's files get the older ones of these messages, and the accept log keeps them too.
+  const payload = Buffer.alloc(1024 ** 2);
+  for (let n = 0; n < 40; n += 1) await sender.publishAsync('t', payload, { qos: 1 });
+  await until(() => readdirSync(site.dataDir).some(name => name.startsWith('stream-')));
+  // The second home gets a copy of the user.
+  await site.start(`${storage}${rest}\n[threads]\nhomes = 2`);
+  await site.stop();
+  const target = site.path('repaired');
+  assert.equal(
+    await godwit(['store', 'repair', site.dataDir, target]),
+    `saved in ${target}: 1 user, 1 session, 0 queued messages, 40 messages of streams, queues and flows\n`,
+  );
 });

@@ -21,7 +21,7 @@ import { linesOf } from '../lines.ts';
 import { withProgress } from '../progress.ts';
 import { handOverData } from '../service-user/ownership.ts';
 import { offerReplace } from '../store/offer-replace.ts';
-import { damageText, storeText } from '../store/store-text.ts';
+import { damageText, savedText, storeText } from '../store/store-text.ts';
 import { TextFile } from '../store/text-file.ts';
 import { whenStopped } from '../store/when-stopped.ts';
 
@@ -129,8 +129,7 @@ async function restore(folder: string, source: string, { replace }: Values): Pro
 async function repair(folder: string, target: string): Promise<number> {
   const { saved, lost } = await withProgress('repairing', repairStore(folder, target));
   for (const loss of lost) process.stdout.write(`lost: ${loss}\n`);
-  const counts = Object.entries(saved).map(([kind, count]) => `${kind} ${count}`);
-  process.stdout.write(`saved in ${target}: ${counts.join(', ') || 'nothing'}\n`);
+  process.stdout.write(savedText(target, saved));
   process.stderr.write(
     `godwit store: to use it, move ${folder} away and put ${target} in its place, with the same owner\n`,
   );

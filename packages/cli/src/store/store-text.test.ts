@@ -1,6 +1,6 @@
 import { equal } from 'node:assert/strict';
 import { test } from 'node:test';
-import { damageText, storeText } from './store-text.ts';
+import { damageText, savedText, storeText } from './store-text.ts';
 
 const log = { segments: [], size: 1000, bytes: 900, deadBytes: 100 };
 
@@ -37,4 +37,13 @@ ${'x'.repeat(60)}        1          0              1
 test('damageText has a line for each place', () => {
   const problems = [{ file: 'a.log', offset: 5, what: 'is bad' }];
   equal(damageText(problems), 'a.log, byte 5: is bad\n');
+});
+
+test('savedText names what an operator knows, and what came from another home', () => {
+  const saved = { chunk: 35, backlog: 67_697, ban: 1, 'lost users restored from another home': 2 };
+  equal(
+    savedText('new', { ...saved, user: 2 }),
+    'lost users restored from another home: 2\n' +
+      'saved in new: 2 users, 0 sessions, 0 queued messages, 67,697 messages of streams, queues and flows, 1 ban\n',
+  );
 });

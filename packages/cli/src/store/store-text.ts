@@ -3,6 +3,18 @@ import type { DamageError, StoreReport } from '@godwit/server/data';
 
 const headings = ['client identifier', 'waiting', 'in flight', 'payload bytes'] as const;
 const clientIdShown = 60;
+/** The singular of each kind of record that a repair reports, in the order of the report. */
+const savedNouns: Readonly<Record<string, string>> = {
+  user: 'user',
+  session: 'session',
+  message: 'queued message',
+  backlog: 'message of streams, queues and flows',
+  retained: 'retained message',
+  subscription: 'subscription',
+  will: 'will',
+  ban: 'ban',
+  setting: 'setting',
+};
 
 /** Formats the summary of a data directory. */
 export function storeText({ format, counts, queues, files }: StoreReport): string {
@@ -37,6 +49,21 @@ export function storeText({ format, counts, queues, files }: StoreReport): strin
     return `${first.padEnd(widths[0])}${cells.join('')}\n`;
   });
   return `${text}\n${lines.join('')}`;
+}
+
+/** Formats what a repair has saved. Users, sessions and queued messages appear even if there are none. */
+export function savedText(target: string, saved: Readonly<Record<string, number>>): string {
+  const counts: typeof saved = { user: 0, session: 0, message: 0, ...saved };
+  const parts = Object.entries(savedNouns)
+    .filter(([kind]) => kind in counts)
+    .map(([kind, noun]) => {
+      const plural = noun.replace(/ of |$/, 's$&');
+      return `${count(counts[kind])} ${counts[kind] === 1 ? noun : plural}`;
+    });
+  const restored = Object.entries(saved)
+    .filter(([kind]) => kind.startsWith('lost '))
+    .map(([kind, value]) => `${kind}: ${count(value)}\n`);
+  return `${restored.join('')}saved in ${target}: ${parts.join(', ')}\n`;
 }
 
 /** Formats one line per damaged location. */

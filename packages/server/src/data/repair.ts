@@ -2,7 +2,6 @@
 import { readdir } from 'node:fs/promises';
 import { basename, dirname, join, resolve } from 'node:path';
 import {
-  type ArchiveRecord,
   ArchiveWriter,
   homesFormat,
   readArchive,
@@ -23,12 +22,14 @@ import {
   mapName,
   parseMap,
 } from './home-folders.ts';
+import { SavedCounter, type SavedRecord } from './saved-counter.ts';
 import { ShareCensus } from './share-census.ts';
 
-const backlogName = /^(flow|stream|queue|dead)-/;
-
 export interface RepairReport {
-  /** The number of saved records, by kind. `backlog` counts the messages inside the chunks. */
+  /**
+   * The number of saved records, by kind. `message` counts the messages that wait for clients or
+   * for another home, and `backlog` those of streams, queues and flows.
+   */
   readonly saved: Record<string, number>;
   readonly lost: string[];
 }
@@ -50,13 +51,15 @@ export async function repairStore(source: string, target: string): Promise<Repai
   await fillFolder(target, false, async staging => {
     const map = storedMap(source);
     const census = new ShareCensus();
+    const counter = new SavedCounter(report.saved);
     const homes = new Set(map?.homes ?? (await homesIn(source)));
     const damaged = new Set<string>();
     // The loop also visits the homes that are added during it.
     for (const home of homes) {
-      const isWhole = await repairHome(source, staging, home, report, record =>
-        census.add(home, record),
-      );
+      const isWhole = await repairHome(source, staging, home, report, record => {
+        counter.add(record);
+        if (record.kind !== 'chunk') census.add(home, record);
+      });
       if (!isWhole) damaged.add(home);
       if (map === null) for (const peer of census.peers) homes.add(peer);
     }
@@ -117,7 +120,7 @@ async function repairHome(
   staging: string,
   home: string,
   report: RepairReport,
-  onSaved: (record: ArchiveRecord) => void,
+  onSaved: (record: SavedRecord) => void,
 ): Promise<boolean> {
   const folder = folderOf(home);
   const salvaged = join(staging, 'salvaged');
@@ -153,8 +156,8 @@ async function repairHome(
 async function rewrite(
   from: Engine,
   to: Engine,
-  { saved, lost }: RepairReport,
-  onSaved: (record: ArchiveRecord) => void,
+  { lost }: RepairReport,
+  onSaved: (record: SavedRecord) => void,
   salvage?: Salvage,
 ): Promise<void> {
   const writer = new ArchiveWriter(to);
@@ -164,10 +167,7 @@ async function rewrite(
     for await (const record of records) {
       try {
         await writer.add(record);
-        saved[record.kind] = (saved[record.kind] ?? 0) + 1;
-        if (record.kind !== 'chunk') onSaved(record);
-        else if (backlogName.test(record.stream))
-          saved.backlog = (saved.backlog ?? 0) + record.count;
+        onSaved(record);
       } catch (error) {
         if (!(error instanceof RangeError)) throw error;
         lost.push(`a ${record.kind}: ${error.message}`);
