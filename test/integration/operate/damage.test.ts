@@ -76,6 +76,7 @@ for (const homes of [1, 2]) {
         alarms.map(({ facts }) => facts.count),
         [1, skipped],
       );
+      assert.match(alarms[1].message, /was damaged or missing, and up to 20 messages are lost$/);
     });
     await site.stop();
     await verifyStore(site.dataDir);

@@ -91,7 +91,7 @@ const kinds: { readonly [Code in BrokerAlarmCode]: AlarmKind<Code> } = {
     name: 'damage',
     severity: 'warning',
     message: ({ file, count }) =>
-      `${file} was damaged, and ${count} ${count === 1 ? 'message is' : 'messages are'} lost`,
+      `${file} was damaged or missing, and up to ${count} ${count === 1 ? 'message is' : 'messages are'} lost`,
     nextStep: nextSteps.damage,
   },
   'disk-almost-full': {

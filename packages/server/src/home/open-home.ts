@@ -97,10 +97,13 @@ async function storageOf(config: StorageConfig, host: ServerHost): Promise<OpenS
       host.home?.storagePart,
       host.standIns?.newEngine,
       ({ file, count }) =>
-        host.front.log.error('a data file was damaged; the broker goes on without that part', {
-          file,
-          lostMessages: count,
-        }),
+        host.front.log.error(
+          'a data file was damaged or missing; the broker goes on without that part',
+          {
+            file,
+            lostMessages: count,
+          },
+        ),
     );
   } catch (error) {
     throw new StorageError(dataDir, error as Error, isDamage(error) && !host.disk);
