@@ -1,3 +1,4 @@
+export { isCalendarDay } from './calendar-day.ts';
 export { callGuarded, errorText, isThenable, warnOnce } from './call-guarded.ts';
 export { afterRealTime, type Clock, plainClock, systemClock, type Timer } from './clock.ts';
 export { beginInputBatch, endInputBatch } from './input-batch.ts';

@@ -1,4 +1,5 @@
 /** Reads the place in a stream that a subscriber or an operator names. */
+import { isCalendarDay } from '@godwit/runtime';
 import type { StreamPosition } from './store-port.ts';
 
 export type Start = 'earliest' | 'latest' | { offset: number } | { timeMs: number };
@@ -30,9 +31,7 @@ export function parseStart(text: string, nowMs: number): Start | null {
     return { timeMs: Number(text.replace('.', '').padEnd(13, '0').slice(0, 13)) };
   const [, day, time = '00:00', zone = 'Z'] = isoTime.exec(text) ?? [];
   const timeMs = Date.parse(`${day}T${time}${zone}`);
-  // `Date.parse` turns 30 February into a day in March.
-  const isReal = !Number.isNaN(timeMs) && new Date(day).toISOString().startsWith(day);
-  return isReal ? { timeMs } : null;
+  return !Number.isNaN(timeMs) && isCalendarDay(day) ? { timeMs } : null;
 }
 
 /** A position as a subscriber sees it: `STREAM:OFFSET:TIME`. Before its offset is known, both others are 0. */

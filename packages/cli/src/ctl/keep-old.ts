@@ -1,5 +1,5 @@
 /** The option that lets a replaced password hold for some time. */
-import { systemClock } from '@godwit/runtime';
+import { isCalendarDay, systemClock } from '@godwit/runtime';
 import { UsageError } from '../usage-error.ts';
 import { type CtlOption, type CtlValues, option } from './ctl-command.ts';
 
@@ -23,9 +23,7 @@ export function keptUntilMs({ keepOld }: CtlValues): number | undefined {
   const [, day, time = '00:00'] = /^(\d{4}-\d\d-\d\d)(?:[T ](.+))?$/.exec(keepOld) ?? [];
   const untilMs =
     unit === undefined ? Date.parse(`${day}T${time}`) : nowMs + Number(count) * unitMs[unit];
-  // `Date.parse` turns 31 June into 1 July.
-  const isRealDay = day === undefined || new Date(day).getUTCDate() === Number(day.slice(-2));
-  if (isRealDay && untilMs > nowMs) return untilMs;
+  if ((day === undefined || isCalendarDay(day)) && untilMs > nowMs) return untilMs;
   throw new UsageError(
     `${keepOld}: expected a duration such as 12h or 7d, or a future time such as 2030-05-31T18:00`,
   );

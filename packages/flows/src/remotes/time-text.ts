@@ -2,6 +2,7 @@
  * Reads a time from text, for rules and for columns. Without a format it reads only texts that can
  * mean one thing: the year comes first, or the month is a word.
  */
+import { isCalendarDay } from '@godwit/runtime';
 
 /** A time as its text shows it. */
 export interface ShownTime {
@@ -164,10 +165,8 @@ function shownTime(parts: Parts | undefined): ShownTime | null {
   // POSIX puts the years 69 to 99 into the 20th century.
   const day = `${Y ?? `${Number(y) < 69 ? 20 : 19}${y}`}-${two(m ?? monthOf(b!))}-${two(d)}`;
   const local = `${day}T${two(hour)}:${two(M)}:${two(S)}`;
-  // JavaScript would turn 30 February into March.
-  const isDay = new Date(Date.parse(day)).getUTCDate() === Number(d);
   const zone = z === undefined ? undefined : zoneOf(z);
-  if (!isDay || zone === null || Number.isNaN(Date.parse(`${local}Z`))) return null;
+  if (!isCalendarDay(day) || zone === null || Number.isNaN(Date.parse(`${local}Z`))) return null;
   return { local, fraction: f, zone, zoneText: z };
 }
 
