@@ -72,6 +72,8 @@ suite('the likeliest mistakes name the next step', { concurrency: 2, timeout: 60
     ['passwd -b ~/nothing ada secret', /-c makes it/],
     ['passwd -c -b ~/no/users ada secret', /\/no does not exist/],
     ['ctl status --url @admin', /run "godwit ctl login"/],
+    ['ctl --url @admin status', /run "godwit ctl login"/],
+    ['ctl --json --url=@admin status', /run "godwit ctl login"/],
     ['ctl status --url http://127.0.0.1:@plain', /not that of MQTT/],
     ['ctl status --url http://127.0.0.1:@free', /start the broker with --admin/],
   ];

@@ -22,7 +22,8 @@ export async function runCommand(command: CliCommand, args: readonly string[]): 
         each.helpOption('-h, --help', 'show this');
       expandHomeIn(each);
     }
-    parser.parse(joinProperties(withHelpFlag(parser, args), parser.options), { from: 'user' });
+    const words = withHelpFlag(parser, withActionFirst(parser, args));
+    parser.parse(joinProperties(words, parser.options), { from: 'user' });
   } catch (error) {
     if (error instanceof CommanderError) return error.exitCode;
     throw error;
@@ -34,6 +35,15 @@ export async function runCommand(command: CliCommand, args: readonly string[]): 
     if (parser.opts().quiet !== true) complain(message);
     return exitCode;
   }
+}
+
+/** Turns `--url URL status` into `status --url URL`, since such options belong to each action. */
+function withActionFirst({ commands }: Command, args: readonly string[]): readonly string[] {
+  let at = 0;
+  while (/^--(json|(url|token-file|user)(=.*)?)$/.test(args[at] ?? ''))
+    at += args[at] === '--json' || args[at].includes('=') ? 1 : 2;
+  const isAction = commands.some(one => [one.name(), ...one.aliases()].includes(args[at]));
+  return isAction ? [args[at], ...args.toSpliced(at, 1)] : args;
 }
 
 /** Turns `help [action]` into `--help`, and also a lone `-h` where that otherwise names the host. */
