@@ -74,6 +74,7 @@ suite('the likeliest mistakes name the next step', { concurrency: 2, timeout: 60
     ['ctl status --url @admin', /run "godwit ctl login"/],
     ['ctl --url @admin status', /run "godwit ctl login"/],
     ['ctl --json --url=@admin status', /run "godwit ctl login"/],
+    ['ctl revoke-certificate a --fingerprint zz --url @admin', /"godwit ctl users" shows/],
     ['ctl status --url http://127.0.0.1:@plain', /not that of MQTT/],
     ['ctl status --url http://127.0.0.1:@free', /start the broker with --admin/],
   ];

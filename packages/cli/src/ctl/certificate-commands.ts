@@ -12,6 +12,7 @@ import { pathSegment } from './path-segment.ts';
 
 /** X.509 allows no longer common name. */
 const nameLengthMax = 64;
+const fingerprintStart = /^[\da-f][\da-f:]{3,}$/i;
 const userPath = (name: string): string => `/users/${pathSegment(name)}`;
 
 export const certificateCommands: readonly CtlCommand[] = [
@@ -31,6 +32,11 @@ export const certificateCommands: readonly CtlCommand[] = [
     options: [option('--fingerprint <start>', 'only the certificate whose fingerprint starts so')],
     async run(api, [name], { fingerprint, json }) {
       const query = { fingerprint: fingerprint as string | undefined };
+      if (query.fingerprint !== undefined && !fingerprintStart.test(query.fingerprint)) {
+        throw new UsageError(
+          `--fingerprint ${query.fingerprint}: expected at least the first four characters of a fingerprint, such as 1C:39, which "godwit ctl users" shows`,
+        );
+      }
       const left = (await api.call(
         'DELETE',
         `${userPath(name)}/certificates`,
