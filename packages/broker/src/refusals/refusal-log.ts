@@ -66,6 +66,14 @@ const textLengthMax = 256;
 const topicsMax = 32;
 const sessionAdvice =
   'If the device has a new user, end its old session with "godwit ctl end CLIENT_ID". Otherwise give it an identifier of its own.';
+const loginAdvice = 'If the client should get in, correct what the detail names.';
+
+function adviceFor(cause: RefusalCause, facts: RefusalFacts | undefined): string {
+  if (facts?.sessionOwner !== undefined) return sessionAdvice;
+  // The general advice is about access rules, which have no part in a refused login.
+  if (cause === 'not_authorized' && facts?.logins !== undefined) return loginAdvice;
+  return causes[cause].advice;
+}
 
 class Section {
   readonly entries: Map<string, RefusalEntry> = new Map();
@@ -221,14 +229,14 @@ export class RefusalLog {
     topic: string,
     nowMs: number,
   ): RefusalEntry {
-    const { reason, advice } = causes[cause];
+    const { reason } = causes[cause];
     const note = this.#notes.get(noteKey(client, topic));
     const isExplained = note !== undefined && (note.cause ?? cause) === cause;
     return {
       kind,
       cause,
       reason,
-      advice: isExplained && note.facts?.sessionOwner !== undefined ? sessionAdvice : advice,
+      advice: adviceFor(cause, isExplained ? note.facts : undefined),
       clientId: shortCopy(client.clientId),
       username:
         client.username === undefined ? null : shortCopy(this.#shownUsername(client.username)!),

@@ -1,5 +1,5 @@
 /** The API gives codes and facts beside its sentences. */
-import { deepEqual, equal } from 'node:assert/strict';
+import { deepEqual, doesNotMatch, equal } from 'node:assert/strict';
 import { test } from 'node:test';
 import { PacketType } from '@godwit/protocol';
 import { AccessSite, publish, subscribe } from '../testing/access-site.ts';
@@ -47,6 +47,7 @@ test('a refused login has the same code in the refusals and in the steps of an e
     deepEqual(steps.find((step: { code: string }) => step.code === code).facts, facts);
     const refusal = await refusalOf(site, code);
     deepEqual([refusal.logins, refusal.detail], [[code], detail]);
+    doesNotMatch(refusal.advice, /explain/, code);
   }
 });
 
