@@ -106,6 +106,18 @@ test('a change is said with the values that differ', () => {
   }
 });
 
+test('a revocation is said as one, and the renewal of an expired certificate is not', () => {
+  const [a, b] = ['AA', 'BB'].map(fingerprint256 => ({ fingerprint256, expiresAtMs: 0 }));
+  const said = (before: object[], after: object[]): string => {
+    const [from, to] = [before, after].map(certificates => ({ certificates }));
+    const changes = [{ kind: 'users', name: 'ada', before: from, after: to }];
+    return line('POST /settings', { changes }).split(' (')[0];
+  };
+  equal(said([a, b], [b]), 'revoked a certificate of the user ada');
+  equal(said([a, b], []), 'revoked 2 certificates of the user ada');
+  equal(said([a], [b]), 'changed the user ada');
+});
+
 test('of two long values, the part that differs is said', () => {
   const [dashes, shown] = ['-'.repeat(500), '-'.repeat(30)];
   for (const [before, after, expected] of [

@@ -103,8 +103,18 @@ function changeText({ kind, name, before, after }: AuditChange): string {
   if (before === null) return `added ${thing}`;
   if (after === null) return `removed ${thing}`;
   const [wasDisabled, isDisabled] = [before, after].map(one => fieldsOf(one).disabled === true);
-  if (wasDisabled === isDisabled) return `changed ${thing}`;
-  return `${isDisabled ? 'disabled' : 'enabled'} ${thing}`;
+  if (wasDisabled !== isDisabled) return `${isDisabled ? 'disabled' : 'enabled'} ${thing}`;
+  const revoked = kind === 'users' ? revokedCount(before, after) : 0;
+  if (revoked === 0) return `changed ${thing}`;
+  return `revoked ${revoked === 1 ? 'a certificate' : `${revoked} certificates`} of ${thing}`;
+}
+
+/** The certificates that a user has lost. 0 if one was added, since that drops only expired ones. */
+function revokedCount(before: unknown, after: unknown): number {
+  const [old, now] = [before, after].map(user =>
+    [fieldsOf(user).certificates ?? []].flat().map(one => fieldsOf(one).fingerprint256),
+  );
+  return now.every(one => old.includes(one)) ? old.length - now.length : 0;
 }
 
 function valuesOf({ kind, before, after }: AuditChange): ValueChange[] {
