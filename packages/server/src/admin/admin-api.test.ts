@@ -66,6 +66,7 @@ ${limits}
     equal((await call('POST', '/users', { ...ada, password: 'x' }))[0], 409);
     equal((await call('POST', '/users', { name: 'eve' }))[0], 400);
     deepEqual((await call('GET', '/users?search=d'))[1].items, [ada]);
+    deepEqual((await call('GET', '/users?search=AD'))[1].items, [ada]);
     const [client, code] = await connect('one', 'engine');
     equal(code, 0);
 

@@ -82,10 +82,10 @@ export const userRoutes: readonly ApiRoute[] = [
       hasStore: z.boolean().describe('Whether users can be added.'),
     }),
     async run({ query }, system, { pager }) {
-      const { search = '' } = query;
+      const search = query.search?.toLowerCase() ?? '';
       if (!system.passwordFiles?.().length) storeOf(system);
       const isWanted = (one: UserInfo): boolean =>
-        one.name.includes(search) &&
+        one.name.toLowerCase().includes(search) &&
         (!query.expiring ||
           one.oldPassword !== undefined ||
           endsOfUser(one, system.clock.wallMs()).length > 0);
