@@ -48,7 +48,8 @@ export function explainCause(error: unknown): string | undefined {
   const first = error instanceof AggregateError ? error.errors[0] : error;
   const { code = '', message = '', cert } = Object(first);
   if (code === 'ERR_TLS_CERT_ALTNAME_INVALID') {
-    const names = String(cert?.subjectaltname ?? '').replace(/DNS:|IP Address:/g, '');
+    const listed = String(cert?.subjectaltname ?? '').replace(/DNS:|IP Address:/g, '');
+    const names = [...new Set(listed.split(', '))].join(', ');
     return `its certificate is for other names (${names}); give one of them with -h`;
   }
   if (/before secure TLS connection/.test(message)) return `the TLS handshake failed; ${notTls}`;
