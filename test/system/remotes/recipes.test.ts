@@ -30,6 +30,10 @@ const incompleteMessages = [
     'few/events/rpc',
     '{"src":"few","method":"NotifyFullStatus","params":{"ts":1.33,"ble":{},"v":1}}',
   ],
+  [
+    'few/events/rpc',
+    '{"src":"few","method":"NotifyEvent","params":{"ts":1772359200,"events":[{"component":"input:0","id":0,"event":"single_push","ts":1772359200}]}}',
+  ],
   ['few/events/rpc', '{"src":"few","method":"NotifyStatus"}'],
   ['few/events/rpc', '{"method":"NotifyStatus","params":{"v":1}}'],
   ['few/events/rpc', '{"src":"few","method":"NotifyStatus","params":{"ts":null,"v":1}}'],
@@ -116,6 +120,10 @@ describe('the recipes', { concurrency: 2 }, () => {
           start === startInflux ? ['603', '602', '600'] : ['1805'],
         );
         await broker.until(flow => flow.deadLetters === 0);
+      }
+      if (start === startPostgres) {
+        const names = await db.sql("select distinct name from readings where device = 'few'");
+        assert.deepEqual(names, ['v']);
       }
       if (heading !== `${devices} into InfluxDB`) return;
       // A point with a wrong type costs no other point, and no text breaks out of its tag or field.
