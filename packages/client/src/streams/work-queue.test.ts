@@ -7,7 +7,8 @@ import { workQueue } from './work-queue.ts';
 /** A worker whose broker answers nothing after SUBACK. */
 async function silentBroker(t: TestContext, handle: () => unknown = () => {}) {
   const network = new ScriptedNetwork();
-  const starting = workQueue(network.client(t), 'jobs', handle);
+  const client = network.client(t);
+  const starting = workQueue(client, 'jobs', handle);
   await network.clock.settle();
   const worker = await starting;
   const server = network.last;
@@ -30,7 +31,7 @@ async function silentBroker(t: TestContext, handle: () => unknown = () => {}) {
       },
     });
   };
-  return { clock: network.clock, server, worker, sendJob };
+  return { clock: network.clock, client, server, worker, sendJob };
 }
 
 for (const method of ['stop', Symbol.asyncDispose] as const) {
@@ -72,4 +73,26 @@ test('the timeoutMs of stop replaces the default wait', async t => {
   const failed = assert.rejects(worker.stop({ timeoutMs: 10_000 }), { code: 'timeout' });
   await clock.advance(10_000);
   await failed;
+});
+
+test('a drain pauses a worker that fails to stop, and ends with its running job', async t => {
+  const running = Promise.withResolvers<void>();
+  const handle = t.mock.fn(() => running.promise);
+  const { clock, client, server, sendJob } = await silentBroker(t, handle);
+  t.mock.method(client, 'unsubscribe', () => Promise.reject(new Error('no UNSUBSCRIBE')));
+  sendJob(1);
+  await clock.settle();
+  void client.close({ drain: true });
+  await clock.settle();
+  sendJob(2);
+  await clock.settle();
+  assert.equal(server.got(PacketType.disconnect).length, 0);
+  running.resolve();
+  await clock.settle();
+  assert.equal(handle.mock.callCount(), 1);
+  assert.deepEqual(
+    server.got(PacketType.puback).map(({ packetId }) => packetId),
+    [1],
+  );
+  assert.equal(server.got(PacketType.disconnect).length, 1);
 });
