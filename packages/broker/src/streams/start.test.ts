@@ -15,6 +15,7 @@ test('a start is a word, an offset, a time ago, an ISO time or a Unix time', () 
     '2026-05-01T12:00': { timeMs: noon },
     '2026-05-01T14:00:00.5+02:00': { timeMs: noon + 500 },
     '2026-05-01': { timeMs: noon - 43_200_000 },
+    1: { timeMs: 0 },
     [`${noon}999`]: { timeMs: noon },
     [noon / 1000]: { timeMs: noon },
     [`${noon / 1000}.25`]: { timeMs: noon + 250 },
