@@ -20,6 +20,7 @@ jobs:
           - test:unit -- --isolate
           - simulate -- --seeds 1..2000
           - trials:cluster
+          - trials:line
           - bench -- history
     runs-on: ubuntu-latest
     timeout-minutes: 240

@@ -1,4 +1,4 @@
-/** A self-signed certificate for 127.0.0.1, and the test that a remote verifies it. */
+/** A self-signed certificate, and the test that a remote verifies it. */
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
@@ -12,10 +12,11 @@ export interface Certificate {
   readonly key: string;
 }
 
-export function makeCertificate(folder: string): Certificate {
+/** @param host the IP address that the certificate names */
+export function makeCertificate(folder: string, host = '127.0.0.1'): Certificate {
   const [certFile, keyFile] = [join(folder, 'cert.pem'), join(folder, 'key.pem')];
   const request = 'req -x509 -nodes -newkey ec -pkeyopt ec_paramgen_curve:P-256 -subj /CN=test';
-  const more = ['-addext', 'subjectAltName=IP:127.0.0.1', '-out', certFile, '-keyout', keyFile];
+  const more = ['-addext', `subjectAltName=IP:${host}`, '-out', certFile, '-keyout', keyFile];
   execFileSync('openssl', [...request.split(' '), ...more], { stdio: 'ignore' });
   return {
     certFile,

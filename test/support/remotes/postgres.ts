@@ -29,7 +29,7 @@ export const postgresUnderTest: RemoteUnderTest = {
 export function startPostgres(ssl: 'on' | 'off' = 'on', host = '127.0.0.1') {
   return startOwned(async fixture => {
     const [folder, port] = [fixture.folder, await freePort()];
-    const certificate = makeCertificate(folder);
+    const certificate = makeCertificate(folder, host);
     const program = (name: string): string => join(initdb!, '..', name);
     // PostgreSQL does not run as root.
     const uid = process.getuid!() || Number(execFileSync('id', ['-u', 'postgres']));

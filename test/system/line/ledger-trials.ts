@@ -37,6 +37,7 @@ async function centreConfig(fixture: Fixture, db: Postgres): Promise<string> {
   execFileSync('mosquitto_passwd', ['-c', '-b', fixture.path('users'), 'site7', password]);
   const block = example(page, 'The centre', {
     'db.example': new URL(db.url).host,
+    '[remotes.db]': `[remotes.db]\nca = "${db.certificate.certFile}"`,
     '/etc/godwit/users': fixture.path('users'),
     '/etc/godwit/db.password': fixture.write('db.password', password),
   });
@@ -139,7 +140,9 @@ async function ledger(fixture: Fixture, { db, hosts, port, crash }: Centre): Pro
   ]);
   for (const fault of faults) {
     const properties = { responseTopic: 'site7/site/reply' };
+    const endMs = systemClock.monotonicMs() + patienceMs;
     for (const goal = (await rows()) + 500; (await rows()) < goal; await sleep(systemClock, 1000)) {
+      assert.ok(systemClock.monotonicMs() < endMs, `the table has not reached ${goal} rows`);
       office.publish('site7/command/valve', `${commandCount++}`, { qos: 1, properties });
       await Promise.all(range(1, 20).map(() => read()));
     }
