@@ -167,6 +167,22 @@ for (const [attemptsMax, dead] of [
   });
 }
 
+for (const [before, after] of [
+  [20, 0],
+  [200, 0],
+  [0, 20],
+  [5, 20],
+]) {
+  test(`good jobs run within seconds between ${before} and ${after} bad ones`, async () => {
+    const shop = await Workshop.start({ attemptsMax: 3 });
+    const bad = (count: number): string[] => new Array(count).fill('bad');
+    shop.add([...bad(before), ...numbers(5), ...bad(after)]);
+    await shop.hire({ concurrency: 1 }, job => (job === 'bad' ? 'refuses' : 0));
+    await shop.work(20);
+    assert.equal(shop.info.counts.done, 5);
+  });
+}
+
 test('a written attemptsMax lasts through a minute in which two of three jobs fail', async () => {
   const shop = await Workshop.start({ attemptsMax: 4 });
   await shop.hire({}, job => (shop.second < 60 && Number(job) % 3 !== 0 ? 'refuses' : 0));

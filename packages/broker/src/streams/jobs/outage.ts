@@ -31,6 +31,11 @@ export class Outage {
     return this.#failedInARow >= failedJobsMin;
   }
 
+  /** While all jobs fail: whether the next new job is the first, third or fifth of the outage, and so on. */
+  get isOddTry(): boolean {
+    return this.isTotal && (this.#failedInARow - failedJobsMin) % 2 === 0;
+  }
+
   get isOn(): boolean {
     return this.isTotal || this.#excused.size > 0;
   }
