@@ -159,6 +159,19 @@ test('client identifiers differ between brokers, and a takeover is named', async
   assert.match((await lost.promise).message, /0x8E/);
 });
 
+for (const open of [openTarget, openSource]) {
+  test(`${open.name} advises the URL's option when a broker hangs up on MQTT 5`, async t => {
+    const server = createServer(socket =>
+      socket
+        .on('error', () => {})
+        .resume()
+        .end(),
+    );
+    const url = `mqtt://127.0.0.1:${await listenLocally(new Fixture(t), server)}`;
+    await assert.rejects(open({ url }, 'a'), { kind: 'down', message: /add \?version=3\.1\.1/ });
+  });
+}
+
 for (const refusal of ['0x97', 'hanging up'] as const) {
   test(`a broker that throttles by ${refusal} gets every message once`, async () => {
     const arrived: number[] = [];

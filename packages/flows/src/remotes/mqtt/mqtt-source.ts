@@ -51,10 +51,11 @@ async function subscribe(
       ? { noLocal: !filter.startsWith('$share/'), retainAsPublished: true, retainHandling: 1 }
       : {};
   // The session's queued messages follow CONNACK at once, so the subscription must exist by then.
-  const [, subscription] = await Promise.all([
-    connection.ready(),
-    client.subscribe(filter, { ...options, qos, ack: 'manual' }),
-  ]);
+  const subscribing = client.subscribe(filter, { ...options, qos, ack: 'manual' });
+  // If the connection fails, both calls do, and `ready` has the advice that fits a flow.
+  subscribing.catch(() => {});
+  await connection.ready();
+  const subscription = await subscribing;
   if (previousPlace !== undefined && previousPlace !== filter)
     await client.unsubscribe(previousPlace);
   return subscription;
