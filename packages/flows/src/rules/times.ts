@@ -36,7 +36,7 @@ export function toTime(value: unknown, unitOrZone?: string): Date {
     (typeof value === 'string' && /^-?\d{1,20}(\.\d{1,9})?$/.test(value));
   if (isNumber) {
     if (unit === undefined)
-      throw new RangeError('the unit of timestamp() is "s", "ms", "us" or "ns"');
+      throw new RangeError('for a number, the unit of timestamp() is "s", "ms", "us" or "ns"');
     if (unitOrZone === undefined && typeof value === 'string' && digitsOfDate.test(value)) {
       throw new RangeError(`"${value}" may be a date or an epoch; name a format or a unit`);
     }
