@@ -138,7 +138,8 @@ export class Model implements ConnectionModelEvents {
     if (client?.connection !== connection) return;
     const session = client.session!;
     // The broker ends a new session whose record finds no room, and the client may be gone by then.
-    const hadNoRoom = this.#isTroubled || this.#troubleEndedMs > session.startedMs;
+    // It notices new room only at its next try to write.
+    const hadNoRoom = this.#isTroubled || this.#troubleEndedMs + settledMs > session.startedMs;
     const isNew = this.ledger.wallMs() - session.startedMs < settledMs;
     if (hadNoRoom && isNew && session.isDurable && !session.isOnRecord) client.isVague = true;
     this.#over(client, connection);
