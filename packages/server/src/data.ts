@@ -1,7 +1,7 @@
 export { backupStore, restoreStore } from './data/backup.ts';
 export { hasManifest } from './data/backup-manifest.ts';
 export { NotEmptyError } from './data/data-folder.ts';
-export { repairStore } from './data/repair.ts';
+export { type RepairReport, repairStore } from './data/repair.ts';
 export {
   compactStore,
   DamageError,

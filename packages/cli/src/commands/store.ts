@@ -127,13 +127,13 @@ async function restore(folder: string, source: string, { replace }: Values): Pro
 }
 
 async function repair(folder: string, target: string): Promise<number> {
-  const { saved, lost } = await withProgress('repairing', repairStore(folder, target));
-  for (const loss of lost) process.stdout.write(`lost: ${loss}\n`);
-  process.stdout.write(savedText(target, saved));
+  const report = await withProgress('repairing', repairStore(folder, target));
+  for (const loss of report.lost) process.stdout.write(`lost: ${loss}\n`);
+  process.stdout.write(savedText(target, report));
   process.stderr.write(
     `godwit store: to use it, move ${folder} away and put ${target} in its place, with the same owner\n`,
   );
-  return lost.length === 0 ? ExitCode.success : ExitCode.failure;
+  return report.lost.length === 0 ? ExitCode.success : ExitCode.failure;
 }
 
 async function inspect(folder: string, { json, top }: Values): Promise<number> {

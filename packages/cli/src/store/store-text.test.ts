@@ -40,9 +40,9 @@ test('damageText has a line for each place', () => {
 });
 
 test('savedText names what an operator knows, and what came from another home', () => {
-  const saved = { chunk: 35, backlog: 67_697, ban: 1, 'lost users restored from another home': 2 };
+  const saved = { chunk: 35, backlog: 67_697, ban: 1, user: 2 };
   equal(
-    savedText('new', { ...saved, user: 2 }),
+    savedText('new', { saved, restored: { users: 2 }, lost: [] }),
     'lost users restored from another home: 2\n' +
       'saved in new: 2 users, 0 sessions, 0 queued messages, 67,697 messages of streams, queues and flows, 1 ban\n',
   );

@@ -1,19 +1,19 @@
 /** Formats the text output of `godwit store`. */
-import type { DamageError, StoreReport } from '@godwit/server/data';
+import type { DamageError, RepairReport, StoreReport } from '@godwit/server/data';
 
 const headings = ['client identifier', 'waiting', 'in flight', 'payload bytes'] as const;
 const clientIdShown = 60;
-/** The singular of each kind of record that a repair reports, in the order of the report. */
-const savedNouns: Readonly<Record<string, string>> = {
-  user: 'user',
-  session: 'session',
-  message: 'queued message',
-  backlog: 'message of streams, queues and flows',
-  retained: 'retained message',
-  subscription: 'subscription',
-  will: 'will',
-  ban: 'ban',
-  setting: 'setting',
+/** The words for one and for several records of each kind, in the order of a repair's report. */
+const savedNouns: Readonly<Record<string, readonly [string, string]>> = {
+  user: ['user', 'users'],
+  session: ['session', 'sessions'],
+  message: ['queued message', 'queued messages'],
+  backlog: ['message of streams, queues and flows', 'messages of streams, queues and flows'],
+  retained: ['retained message', 'retained messages'],
+  subscription: ['subscription', 'subscriptions'],
+  will: ['will', 'wills'],
+  ban: ['ban', 'bans'],
+  setting: ['setting', 'settings'],
 };
 
 /** Formats the summary of a data directory. */
@@ -51,19 +51,18 @@ export function storeText({ format, counts, queues, files }: StoreReport): strin
   return `${text}\n${lines.join('')}`;
 }
 
-/** Formats what a repair has saved. Users, sessions and queued messages appear even if there are none. */
-export function savedText(target: string, saved: Readonly<Record<string, number>>): string {
+/** Formats a repair's counts. It always names users, sessions and queued messages, even for 0. */
+export function savedText(target: string, { saved, restored = {} }: RepairReport): string {
   const counts: typeof saved = { user: 0, session: 0, message: 0, ...saved };
   const parts = Object.entries(savedNouns)
     .filter(([kind]) => kind in counts)
-    .map(([kind, noun]) => {
-      const plural = noun.replace(/ of |$/, 's$&');
-      return `${count(counts[kind])} ${counts[kind] === 1 ? noun : plural}`;
-    });
-  const restored = Object.entries(saved)
-    .filter(([kind]) => kind.startsWith('lost '))
-    .map(([kind, value]) => `${kind}: ${count(value)}\n`);
-  return `${restored.join('')}saved in ${target}: ${parts.join(', ')}\n`;
+    .map(
+      ([kind, [one, several]]) => `${count(counts[kind])} ${counts[kind] === 1 ? one : several}`,
+    );
+  const lines = Object.entries(restored).map(
+    ([table, rows]) => `lost ${table} restored from another home: ${count(rows)}\n`,
+  );
+  return `${lines.join('')}saved in ${target}: ${parts.join(', ')}\n`;
 }
 
 /** Formats one line per damaged location. */

@@ -32,6 +32,8 @@ export interface RepairReport {
    */
   readonly saved: Record<string, number>;
   readonly lost: string[];
+  /** The number of lost bans, users and settings that another home still had, by table. */
+  restored?: Record<string, number>;
 }
 
 /** Saves everything readable in `source` into the new folder `target`. */
@@ -92,7 +94,7 @@ async function homesIn(source: string): Promise<string[]> {
 }
 
 /** Gives the first home the bans, users and settings that it has lost, from another home's copies. */
-function restoreRows(staging: string, home: string, { saved }: RepairReport): Promise<void> {
+function restoreRows(staging: string, home: string, report: RepairReport): Promise<void> {
   return withEngine(join(staging, folderOf(home)), (from, format) =>
     withEngine(staging, async to => {
       await Promise.all([from.start(), to.start()]);
@@ -105,7 +107,7 @@ function restoreRows(staging: string, home: string, { saved }: RepairReport): Pr
           if (!kept.has(key)) lost.set(key, Uint8Array.from(bytes));
         const puts = Array.from(lost, ([key, bytes]) => to[table]!.put(key, bytes));
         await Promise.all(puts);
-        if (puts.length > 0) saved[`lost ${table} restored from another home`] = puts.length;
+        if (puts.length > 0) report.restored = { ...report.restored, [table]: puts.length };
       }
     }),
   );
