@@ -22,7 +22,7 @@ function run(command: string, args: readonly string[]): void {
 
 const readyPrograms = new Set<string>();
 
-/** Calls `install` when no other test process holds the lock `name`. */
+/** Waits for the lock `name`, so that two test processes do not install at once, and calls `install`. */
 function withLock(name: string, install: () => void): void {
   mkdirSync(cacheFolder, { recursive: true });
   const lock = openSync(join(cacheFolder, `${name}.lock`), 'w');

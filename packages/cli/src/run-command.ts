@@ -37,7 +37,7 @@ export async function runCommand(command: CliCommand, args: readonly string[]): 
   }
 }
 
-/** Turns `--url URL status` into `status --url URL`, since such options belong to each action. */
+/** Turns `ctl --url URL status` into `ctl status --url URL`, because only the actions parse these options. */
 function withActionFirst({ commands }: Command, args: readonly string[]): readonly string[] {
   let at = 0;
   while (/^--(json|(url|token-file|user)(=.*)?)$/.test(args[at] ?? ''))

@@ -1,4 +1,4 @@
-/** A self-signed certificate, and the test that a remote verifies it. */
+/** Makes self-signed certificates for test servers, and checks that a remote verifies them. */
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
@@ -12,7 +12,7 @@ export interface Certificate {
   readonly key: string;
 }
 
-/** @param host the IP address that the certificate names */
+/** Writes a self-signed certificate for the IP address `host`, and its key, into `folder`. */
 export function makeCertificate(folder: string, host = '127.0.0.1'): Certificate {
   const [certFile, keyFile] = [join(folder, 'cert.pem'), join(folder, 'key.pem')];
   const request = 'req -x509 -nodes -newkey ec -pkeyopt ec_paramgen_curve:P-256 -subj /CN=test';

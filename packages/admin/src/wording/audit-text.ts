@@ -109,7 +109,10 @@ function changeText({ kind, name, before, after }: AuditChange): string {
   return `revoked ${revoked === 1 ? 'a certificate' : `${revoked} certificates`} of ${thing}`;
 }
 
-/** The certificates that a user has lost. 0 if one was added, since that drops only expired ones. */
+/**
+ * Counts the certificates that a change of a user has revoked. A change that adds a certificate
+ * revokes none, although it removes the expired ones.
+ */
 function revokedCount(before: unknown, after: unknown): number {
   const [old, now] = [before, after].map(user =>
     [fieldsOf(user).certificates ?? []].flat().map(one => fieldsOf(one).fingerprint256),

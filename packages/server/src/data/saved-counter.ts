@@ -12,19 +12,22 @@ export class SavedCounter {
   readonly #counts: Record<string, number>;
   /** The bans, users and settings that are counted. Every home has a copy of each. */
   readonly #rows: Set<string> = new Set();
-  /** The client identifiers of the broker's own sessions. */
+  /** The client identifiers of the sessions that the broker keeps for readers and other homes. */
   readonly #ownSessions: Set<string> = new Set();
   /** The name of each reader's backlog, by the client identifier of the reader's session. */
   readonly #backlogs: Map<string, string> = new Map();
-  /** By backlog: the ranges of message numbers in the accept log, which its chunks may have too. */
+  /**
+   * For each backlog, the numbers of its messages that were found in the accept log. The backlog's
+   * own files may hold the same messages, which must not count again.
+   */
   readonly #logged: Map<string, { first: number; end: number }[]> = new Map();
 
-  /** @param counts gets the results, by kind */
+  /** @param counts the object in which the counter keeps a number for each kind of record */
   constructor(counts: Record<string, number>) {
     this.#counts = counts;
   }
 
-  /** Counts a record. A home's sessions must come before its messages, and its chunks last. */
+  /** Counts a saved record. For each home, add the sessions first, then the messages, then the chunks. */
   add(record: SavedRecord): void {
     if (record.kind === 'chunk') this.#addChunk(record);
     else if (record.kind === 'message') {

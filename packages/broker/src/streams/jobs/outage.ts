@@ -31,8 +31,11 @@ export class Outage {
     return this.#failedInARow >= failedJobsMin;
   }
 
-  /** While all jobs fail: whether the next new job is the first, third or fifth of the outage, and so on. */
-  get isOddTry(): boolean {
+  /**
+   * Whether a slowed queue should try its newest job next, instead of its oldest. While all jobs
+   * fail, this changes with each failure, so that a row of bad jobs does not hold up the rest.
+   */
+  get triesNewestJob(): boolean {
     return this.isTotal && (this.#failedInARow - failedJobsMin) % 2 === 0;
   }
 

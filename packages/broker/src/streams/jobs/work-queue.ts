@@ -321,11 +321,10 @@ export class WorkQueue implements ReaderOwner {
 
   #dispatchNew(reserved: Worker | null): void {
     const jobs = this.#new;
-    // A slowed queue tries both ends in turn, so that a row of bad jobs does not hold up the rest.
-    const takesLast = this.#settings.countsEveryRun && this.#attempts.outage.isOddTry;
+    const takesNewest = this.#settings.countsEveryRun && this.#attempts.outage.triesNewestJob;
     while (this.#isDispatching && jobs.length > 0) {
-      if (!this.#place(jobs.at(takesLast ? -1 : 0)!, this.#parts.workers(), reserved)) return;
-      if (takesLast) jobs.pop();
+      if (!this.#place(jobs.at(takesNewest ? -1 : 0)!, this.#parts.workers(), reserved)) return;
+      if (takesNewest) jobs.pop();
       else jobs.shift();
     }
     this.#readMore();
