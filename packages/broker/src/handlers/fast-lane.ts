@@ -184,7 +184,7 @@ export class FastLane {
   }
 }
 
-/** Topics that match only one filter, or none, share their list of subscriptions. */
+/** Topics with the same subscribers usually share one list of them. */
 function haveSameReceivers(one: Route, other: Route): boolean {
   return one.subscriptions === other.subscriptions && one.groups.length + other.groups.length === 0;
 }

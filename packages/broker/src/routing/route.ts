@@ -41,7 +41,7 @@ export class Route {
   groups: readonly SharedGroup[];
   /** The highest QoS that may use the fast lane; -1 for none. */
   plainQoS: PlainQoS;
-  /** Memory of the subscriber lists that this route does not share. */
+  /** Memory of the subscriber lists that this route keeps alive. Other routes may share them. */
   listBytes: number;
   /** Null until needed if the topic is plain, because many routes serve only one message. */
   #topicBytes: Uint8Array | null;

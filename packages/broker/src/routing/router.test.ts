@@ -267,6 +267,39 @@ suite('Router', () => {
     assert.equal(routeOf(router, 'b').subscriptions, first.subscriptions);
   });
 
+  test('new topics that match the same filters share a list, until a subscription changes', () => {
+    const router = new Router(limits, 1);
+    new Listener('archive').subscribe(router, '#');
+    new Listener('heating').subscribe(router, '+/temperature');
+    const { subscriptions } = routeOf(router, 'hall/temperature');
+    assert.equal(routeOf(router, 'attic/temperature').subscriptions, subscriptions);
+    new Listener('display').subscribe(router, '#');
+    assert.equal(routeOf(router, 'cellar/temperature').subscriptions.length, 3);
+  });
+
+  test('the subscribers of a topic do not depend on the topic before it', () => {
+    const names = ['a', 'ab', '', '$a'];
+    const path = (...levels: string[]) =>
+      fc.array(fc.constantFrom(...levels), { minLength: 1, maxLength: 3 });
+    const filter = fc
+      .tuple(path(...names, '+'), fc.boolean())
+      .map(([levels, hasRest]) => (hasRest ? levels.with(-1, '#') : levels).join('/') || '#');
+    const topic = path(...names).map(levels => levels.join('/') || 'a');
+    const inputs = [
+      fc.array(filter, { maxLength: 3 }),
+      fc.array(topic, { minLength: 60 }),
+    ] as const;
+    const property = fc.property(...inputs, (filters, topics) => {
+      const router = new Router({ ...limits, routeCacheBytesMax: 0 }, 1);
+      for (const one of filters) new Listener(one).subscribe(router, one);
+      for (const name of topics) {
+        const found = routeOf(router, name).subscriptions.map(one => one.filter);
+        assert.deepEqual(found.sort(), filters.filter(one => topicMatchesFilter(name, one)).sort());
+      }
+    });
+    fc.assert(property, { seed: 1, numRuns: 300 });
+  });
+
   test('what overlaps is merged per session and identifier, the rest is left alone', () => {
     const router = new Router(limits, 1);
     const [a, b] = [new Listener('a'), new Listener('b')];

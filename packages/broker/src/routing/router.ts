@@ -10,7 +10,6 @@ import type { AckLevel } from '../settings/ack-level.ts';
 import { FilterChanges } from './filter-changes.ts';
 import { hashBytes } from './hash-bytes.ts';
 import { Interest } from './interest.ts';
-import { joinSubscriptions } from './join-subscriptions.ts';
 import type { Receiver } from './receiver.ts';
 import { isReserved } from './reserved-topic.ts';
 import { Route } from './route.ts';
@@ -20,11 +19,10 @@ import type { SharedStrategy } from './shared-strategy.ts';
 import { splitFilter } from './split-filter.ts';
 import type { Step, StepSource } from './steps.ts';
 import { type Subscription, type SubscriptionOptions, withoutNoLocal } from './subscription.ts';
-import { plainLevelsOf } from './topic-text.ts';
+import { type OtherFilters, TopicMatch } from './topic-match.ts';
+import { plainLevelsOf, plainTextOf } from './topic-text.ts';
 
 const none: readonly never[] = [];
-/** Estimated memory of a merged subscription. */
-const mergedBytes = 250;
 
 /** Connects a router to the other homes of a mesh. */
 export interface RouterObserver {
@@ -37,7 +35,7 @@ export interface RouterObserver {
 export class Router {
   observer: RouterObserver | null = null;
   /** Filters of other homes that are not in the tree. Their owner calls {@link noteChange}. */
-  otherFilters: { match(topic: string, out: Interest[]): void } | null = null;
+  otherFilters: OtherFilters | null = null;
   /** Random, so that no client can choose topics or filters that collide. */
   readonly hashSeed: number;
   /** Grows with every subscription change. A route of an older generation needs {@link refresh}. */
@@ -54,8 +52,7 @@ export class Router {
   readonly #filters: FilterTree<Interest>;
   readonly #changes: FilterChanges;
   readonly #routes: RouteCache;
-  /** Reused by `#resolve`. */
-  readonly #found: Interest[];
+  readonly #match: TopicMatch;
   readonly #metrics: Metrics;
   readonly #newStrategy: (() => SharedStrategy) | undefined;
   readonly #ackLevelOf: (topic: string) => AckLevel | null;
@@ -78,7 +75,7 @@ export class Router {
     this.#filters = new FilterTree<Interest>(hashSeed);
     this.#changes = new FilterChanges();
     this.#routes = new RouteCache(limits, metrics);
-    this.#found = [];
+    this.#match = new TopicMatch(this.#filters);
     this.#metrics = metrics;
     this.#newStrategy = newStrategy;
     this.#ackLevelOf = ackLevelOf;
@@ -174,6 +171,7 @@ export class Router {
   /** Makes the routes that `filter` may match stale; with `#`, all routes. */
   noteChange(filter: string): void {
     this.#changes.note(filter, this.generation);
+    this.#match.clear();
     this.generation += 1;
   }
 
@@ -192,7 +190,7 @@ export class Router {
   #newRoute(bytes: Uint8Array, start: number, end: number, hash: number): Route {
     const plainLevels = plainLevelsOf(bytes, start, end);
     if (plainLevels === 0) validateTopicName(bytes, start, end);
-    const topic = decodeUtf8(bytes, start, end);
+    const topic = plainLevels > 0 ? plainTextOf(bytes, start, end) : decodeUtf8(bytes, start, end);
     const route = new Route(topic, hash, this.#ackLevelOf(topic), plainLevels);
     this.#resolveFeatures(route);
     this.#resolve(route);
@@ -281,32 +279,16 @@ export class Router {
   }
 
   #resolve(route: Route): void {
-    const found = this.#found;
+    const match = this.#match;
+    match.find(route.topic, this.otherFilters);
     this.#metrics.topicsResolved += 1;
-    this.#filters.match(route.topic, found);
-    this.otherFilters?.match(route.topic, found);
     this.#metrics.routesResolved += 1;
-    route.plainQoS = route.hasControl || route.steps.length > 0 ? -1 : 2;
-    route.groups = none;
-    for (const { plainQoS, groups } of found) {
-      if (plainQoS < route.plainQoS) route.plainQoS = plainQoS;
-      if (groups !== null) route.groups = [...route.groups, ...groups.values()];
-    }
-    route.listBytes = 8 * route.groups.length;
-    if (found.length === 1) route.subscriptions = found[0].members;
-    else if (found.length === 0) route.subscriptions = none;
-    else {
-      // A receiver has one subscription per filter, so overlaps need several filters.
-      const lists = found.map(({ members }) => members);
-      const count = lists.reduce((sum, { length }) => sum + length, 0);
-      const merged = joinSubscriptions(lists);
-      route.subscriptions = merged;
-      route.listBytes += 8 * merged.length + mergedBytes * (count - merged.length);
-    }
+    route.subscriptions = match.subscriptions;
+    route.groups = match.groups;
+    route.listBytes = match.listBytes;
+    route.plainQoS = route.hasControl || route.steps.length > 0 ? -1 : match.plainQoS;
     // The fast lane sends to other homes only whole runs, and it splits a run for a group.
     if (this.observer !== null && route.groups.length > 0 && leavesHome(route)) route.plainQoS = -1;
-    // Setting the length to 0 would free the array's memory.
-    while (found.length > 0) found.pop();
   }
 }
 

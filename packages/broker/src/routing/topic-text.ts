@@ -27,6 +27,14 @@ export function plainLevelsOf(bytes: Uint8Array, start: number, end: number): nu
   return levels;
 }
 
+/** Node's fastest way from bytes to text. It also works on a plain `Uint8Array`. */
+const { latin1Slice } = Buffer.prototype;
+
+/** The text of a topic that {@link plainLevelsOf} has found to be plain. */
+export function plainTextOf(bytes: Uint8Array, start: number, end: number): string {
+  return latin1Slice.call(bytes, start, end);
+}
+
 export function hasControlCharacter(topic: string): boolean {
   return controlCharacter.test(topic);
 }

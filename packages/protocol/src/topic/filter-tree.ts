@@ -18,6 +18,11 @@ const initialDepth = 16;
  * tree.match('site/north/temperature', found); // ['thermostat']
  */
 export class FilterTree<T extends NonNullable<unknown>> extends PathMap<T> {
+  /**
+   * How many leading characters of the topic decided the last {@link match}: every topic that
+   * begins with them matches the same filters. It is 0 if the end of the topic mattered.
+   */
+  decidingLength = 0;
   /** Level ids of the topic being matched, resolved as deep as the walk has come. */
   #topicLevels: Int32Array = new Int32Array(initialDepth);
   /** '+' branches still to be walked: node and depth, at most one pair per level of the topic. */
@@ -76,6 +81,8 @@ export class FilterTree<T extends NonNullable<unknown>> extends PathMap<T> {
         node = this.#branches[branches];
         depth = this.#branches[branches + 1];
       } else {
+        // The first character always matters, because it may be a '$'.
+        this.decidingLength = start > topic.length ? 0 : Math.max(1, start);
         return;
       }
     }

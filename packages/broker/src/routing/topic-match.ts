@@ -1,0 +1,102 @@
+/**
+ * The subscribers of the topic that was matched last. A fleet has far more topics than filters, so
+ * the next topic often has the same subscribers. Its route then shares their lists.
+ */
+import type { FilterTree } from '@godwit/protocol';
+import type { Interest, PlainQoS } from './interest.ts';
+import { joinSubscriptions } from './join-subscriptions.ts';
+import type { SharedGroup } from './shared-group.ts';
+import type { Subscription } from './subscription.ts';
+
+/** Filters that are not in the router's tree. */
+export interface OtherFilters {
+  match(topic: string, out: Interest[]): void;
+}
+
+const none: readonly never[] = [];
+/** Estimated memory of a merged subscription. */
+const mergedBytes = 250;
+
+export class TopicMatch {
+  /** The matching subscriptions, merged per receiver. */
+  subscriptions: readonly Subscription[] = none;
+  groups: readonly SharedGroup[] = none;
+  /** The highest QoS that the subscribers allow on the fast lane; -1 for none. */
+  plainQoS: PlainQoS = 2;
+  /** Memory of the lists that do not belong to an `Interest`. */
+  listBytes = 0;
+  readonly #filters: FilterTree<Interest>;
+  /** The interests from which the lists were built. */
+  #interests: Interest[] = [];
+  /** Empty between matches. It takes turns with `#interests`, so that a match allocates nothing. */
+  #spare: Interest[] = [];
+  #topic = '';
+  /** All topics that begin with this many characters of `#topic` match alike; 0 if unknown. */
+  #prefixLength = 0;
+
+  constructor(filters: FilterTree<Interest>) {
+    this.#filters = filters;
+  }
+
+  /** Sets the public fields to the subscribers of `topic`. */
+  find(topic: string, otherFilters: OtherFilters | null): void {
+    if (otherFilters === null && haveSamePrefix(topic, this.#topic, this.#prefixLength)) return;
+    const found = this.#spare;
+    this.#filters.match(topic, found);
+    otherFilters?.match(topic, found);
+    this.#topic = topic;
+    this.#prefixLength = otherFilters === null ? this.#filters.decidingLength : 0;
+    if (!areSame(found, this.#interests)) {
+      this.#spare = this.#interests;
+      this.#interests = found;
+      this.#buildLists();
+    }
+    empty(this.#spare);
+  }
+
+  /** Forgets the last match. The router calls this after each change of a subscription. */
+  clear(): void {
+    this.#prefixLength = 0;
+    empty(this.#interests);
+    this.#buildLists();
+  }
+
+  #buildLists(): void {
+    const interests = this.#interests;
+    this.plainQoS = 2;
+    this.groups = none;
+    for (const { plainQoS, groups } of interests) {
+      if (plainQoS < this.plainQoS) this.plainQoS = plainQoS;
+      if (groups !== null) this.groups = [...this.groups, ...groups.values()];
+    }
+    this.listBytes = 8 * this.groups.length;
+    if (interests.length === 1) this.subscriptions = interests[0].members;
+    else if (interests.length === 0) this.subscriptions = none;
+    else {
+      // A receiver has one subscription per filter, so overlaps need several filters.
+      const lists = interests.map(({ members }) => members);
+      const count = lists.reduce((sum, { length }) => sum + length, 0);
+      const merged = joinSubscriptions(lists);
+      this.subscriptions = merged;
+      this.listBytes += 8 * merged.length + mergedBytes * (count - merged.length);
+    }
+  }
+}
+
+function haveSamePrefix(topic: string, other: string, length: number): boolean {
+  if (length === 0 || length > topic.length) return false;
+  // Compare from the end, where topics tend to differ.
+  for (let at = length - 1; at >= 0; at -= 1) {
+    if (topic.charCodeAt(at) !== other.charCodeAt(at)) return false;
+  }
+  return true;
+}
+
+function areSame(one: readonly Interest[], other: readonly Interest[]): boolean {
+  return one.length === other.length && one.every((interest, at) => interest === other[at]);
+}
+
+/** Empties a list but keeps its memory, which setting the length to 0 would free. */
+function empty(list: Interest[]): void {
+  while (list.length > 0) list.pop();
+}
