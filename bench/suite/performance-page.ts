@@ -50,7 +50,10 @@ const steps: Readonly<Record<string, readonly string[]>> = {
   ],
   'durable-publisher': ['durable-publisher', ...quick, ...baseline],
   everyday: [...suite('kilobyte pairs-unbatched qos1-durable pairs qos1', peers, 5), ...baseline],
-  fleet: [...suite('million-topics pictures quiet-pairs quiet-group', peers, 3, 2, 1), ...baseline],
+  fleet: [
+    ...suite('million-topics million-long-topics pictures quiet-pairs quiet-group', peers, 3, 2, 1),
+    ...baseline,
+  ],
   'small-machine': ['small-machine', ...quick],
   others: [
     ...suite('shared visit tls-pairs-unbatched fan-out ws-pairs tls-connect ws-connect', peers, 3),

@@ -128,6 +128,11 @@ const fleet: readonly Scenario[] = [
     'a million topics',
     'pair -n 50 -w 100 -t b/%d/dev/%t/temp --topics-each 20000',
   ),
+  traffic(
+    'million-long-topics',
+    'a million long topics',
+    'pair -n 50 -w 100 -t factory/hamburg/assembly/%d/dev/%t/temp --topics-each 20000',
+  ),
   traffic('pictures', 'pictures', 'pair -n 4 -w 4 -q 1 -s 60000'),
   traffic('quiet-pairs', '8,000 quiet pairs', 'pair -n 8000 -q 1 -s 20 -r 8000'),
   traffic(

@@ -30,9 +30,8 @@ export class TopicMatch {
   #interests: Interest[] = [];
   /** Empty between matches. It takes turns with `#interests`, so that a match allocates nothing. */
   #spare: Interest[] = [];
-  #topic = '';
-  /** All topics that begin with this many characters of `#topic` match alike; 0 if unknown. */
-  #prefixLength = 0;
+  /** The lists are exactly those of the tree's last match, and no subscription has changed since. */
+  #isOfTree = false;
 
   constructor(filters: FilterTree<Interest>) {
     this.#filters = filters;
@@ -40,12 +39,11 @@ export class TopicMatch {
 
   /** Sets the public fields to the subscribers of `topic`. */
   find(topic: string, otherFilters: OtherFilters | null): void {
-    if (otherFilters === null && haveSamePrefix(topic, this.#topic, this.#prefixLength)) return;
+    if (otherFilters === null && this.#isOfTree && this.#filters.matchesLikeLast(topic)) return;
     const found = this.#spare;
     this.#filters.match(topic, found);
     otherFilters?.match(topic, found);
-    this.#topic = topic;
-    this.#prefixLength = otherFilters === null ? this.#filters.decidingLength : 0;
+    this.#isOfTree = otherFilters === null;
     if (!areSame(found, this.#interests)) {
       this.#spare = this.#interests;
       this.#interests = found;
@@ -56,7 +54,7 @@ export class TopicMatch {
 
   /** Forgets the last match. The router calls this after each change of a subscription. */
   clear(): void {
-    this.#prefixLength = 0;
+    this.#isOfTree = false;
     empty(this.#interests);
     this.#buildLists();
   }
@@ -81,15 +79,6 @@ export class TopicMatch {
       this.listBytes += 8 * merged.length + mergedBytes * (count - merged.length);
     }
   }
-}
-
-function haveSamePrefix(topic: string, other: string, length: number): boolean {
-  if (length === 0 || length > topic.length) return false;
-  // Compare from the end, where topics tend to differ.
-  for (let at = length - 1; at >= 0; at -= 1) {
-    if (topic.charCodeAt(at) !== other.charCodeAt(at)) return false;
-  }
-  return true;
 }
 
 function areSame(one: readonly Interest[], other: readonly Interest[]): boolean {

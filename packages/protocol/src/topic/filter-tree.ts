@@ -6,6 +6,7 @@ import { firstField, hashField, nodeShift, plusField, root } from './node-table.
 import { PathMap } from './path-map.ts';
 
 const dollar = 0x24;
+const slash = 0x2f;
 const initialDepth = 16;
 
 /**
@@ -18,11 +19,11 @@ const initialDepth = 16;
  * tree.match('site/north/temperature', found); // ['thermostat']
  */
 export class FilterTree<T extends NonNullable<unknown>> extends PathMap<T> {
-  /**
-   * How many leading characters of the topic decided the last {@link match}: every topic that
-   * begins with them matches the same filters. It is 0 if the end of the topic mattered.
-   */
-  decidingLength = 0;
+  /** The topic of the last match, and how many of its levels the walk has read. */
+  #lastTopic = '';
+  #readLevels = 0;
+  /** Has bit `depth % 32` for each level that the last match compared with a filter's text. */
+  #comparedLevels = 0;
   /** Level ids of the topic being matched, resolved as deep as the walk has come. */
   #topicLevels: Int32Array = new Int32Array(initialDepth);
   /** '+' branches still to be walked: node and depth, at most one pair per level of the topic. */
@@ -37,6 +38,7 @@ export class FilterTree<T extends NonNullable<unknown>> extends PathMap<T> {
     const { fields } = nodes;
     let topicLevels = this.#topicLevels;
     let resolved = 0;
+    let compared = 0;
     let start = 0;
     let branches = 0;
     let node = root;
@@ -63,6 +65,7 @@ export class FilterTree<T extends NonNullable<unknown>> extends PathMap<T> {
           resolved += 1;
           start = levels.end + 1;
         }
+        if (fields[base + firstField] !== 0) compared |= 1 << depth;
         const level = topicLevels[depth];
         next = level === 0 ? 0 : nodes.literalChild(node, level);
         if (next === 0) {
@@ -81,11 +84,38 @@ export class FilterTree<T extends NonNullable<unknown>> extends PathMap<T> {
         node = this.#branches[branches];
         depth = this.#branches[branches + 1];
       } else {
-        // The first character always matters, because it may be a '$'.
-        this.decidingLength = start > topic.length ? 0 : Math.max(1, start);
+        this.#lastTopic = topic;
+        this.#readLevels = resolved;
+        this.#comparedLevels = compared;
         return;
       }
     }
+  }
+
+  /**
+   * Whether a topic differs from that of the last {@link match} only in levels that met nothing but
+   * wildcards. It then matches the same filters, provided that the tree has not changed since.
+   */
+  matchesLikeLast(topic: string): boolean {
+    const last = this.#lastTopic;
+    if (last === '' || (topic.charCodeAt(0) === dollar) !== (last.charCodeAt(0) === dollar))
+      return false;
+    for (let depth = 0, at = 0, lastAt = 0; depth < this.#readLevels; depth += 1) {
+      if ((this.#comparedLevels & (1 << depth)) === 0) {
+        while (characterAt(topic, at) !== slash) at += 1;
+        while (characterAt(last, lastAt) !== slash) lastAt += 1;
+      } else {
+        for (; ; at += 1, lastAt += 1) {
+          const character = characterAt(topic, at);
+          if (character !== characterAt(last, lastAt)) return false;
+          if (character === slash) break;
+        }
+      }
+      if ((at === topic.length) !== (lastAt === last.length)) return false;
+      at += 1;
+      lastAt += 1;
+    }
+    return true;
   }
 
   #deepen(): Int32Array {
@@ -97,4 +127,9 @@ export class FilterTree<T extends NonNullable<unknown>> extends PathMap<T> {
     this.#branches = branches;
     return levels;
   }
+}
+
+/** The end of a topic reads as a slash, because it also ends a level. */
+function characterAt(topic: string, at: number): number {
+  return at < topic.length ? topic.charCodeAt(at) : slash;
 }
