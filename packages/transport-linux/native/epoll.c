@@ -19,6 +19,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/epoll.h>
+#include <sys/param.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
@@ -43,7 +44,7 @@ enum {
    */
   EVENTS_MAX = 64,
   ACCEPTS_MAX = 16,
-  READ_BYTES_MAX = 65536,
+  READ_BYTES_MIN = 65536, /* A read asks for more while at most 16 sockets are ready. */
   /* Blocks of one write; the system takes no more than 1,024. */
   BLOCKS_MAX = 64,
   /* While a thread ends, Node runs single turns of its loop, which must return. */
@@ -146,7 +147,7 @@ static void record(struct loop *loop, int kind, int fd, int32_t a, int32_t b, in
 }
 
 static bool has_room(const struct loop *loop, size_t used) {
-  return loop->record_count < loop->records_max && used + READ_BYTES_MAX <= loop->bytes_size;
+  return loop->record_count < loop->records_max && used + READ_BYTES_MIN <= loop->bytes_size;
 }
 
 /* Writes the address as text. Returns its length; IPv4 that came to an IPv6 socket is IPv4. */
@@ -194,18 +195,15 @@ static size_t accept_ready(struct loop *loop, int listener, size_t used) {
   return used;
 }
 
-static size_t read_ready(struct loop *loop, int fd, uint32_t events, size_t used) {
-  ssize_t got = recv(fd, loop->bytes + used, READ_BYTES_MAX, 0);
+static size_t read_ready(struct loop *loop, int fd, uint32_t events, size_t used, size_t wanted) {
+  ssize_t got = recv(fd, loop->bytes + used, MIN(wanted, loop->bytes_size - used), 0);
   if (got > 0) {
     record(loop, RECORD_DATA, fd, (int32_t)used, (int32_t)got, 0);
     return used + (size_t)got;
   }
-  if (got == 0) {
-    record(loop, RECORD_END, fd, 0, 0, 0);
-    return used;
-  }
-  if (errno == EINTR) return used;
-  if (errno != EAGAIN) record(loop, RECORD_ERROR, fd, -errno, 0, 0);
+  if (got == 0) record(loop, RECORD_END, fd, 0, 0, 0);
+  else if (errno == EINTR) return used;
+  else if (errno != EAGAIN) record(loop, RECORD_ERROR, fd, -errno, 0, 0);
   /* Nothing to read, yet reported for good: it would be so again at once. */
   else if (events & (EPOLLERR | EPOLLHUP)) record(loop, RECORD_ERROR, fd, -ECONNRESET, 0, 0);
   return used;
@@ -246,7 +244,7 @@ static bool serve_batch(struct loop *loop, int timeout_ms) {
     else {
       bool writable = what & WATCH_WRITE && event->events & EPOLLOUT;
       if (what & WATCH_READ && event->events & (EPOLLIN | hangup)) {
-        used = read_ready(loop, fd, event->events, used);
+        used = read_ready(loop, fd, event->events, used, READ_BYTES_MIN * MAX(1, 32 / ready));
       } else if (hangup) writable = true; /* Writing finds out what is wrong. */
       if (writable && loop->record_count < loop->records_max) {
         record(loop, RECORD_WRITABLE, fd, 0, 0, 0);

@@ -69,8 +69,8 @@ export interface AcceptOwner {
 const Record = { data: 0, end: 1, error: 2, writable: 3, accepted: 4, refused: 5 } as const;
 const recordFields = 5;
 const recordsMax = 1024;
-/** Four reads of the largest size, or hundreds of small ones. */
-const readBytes = 256 * 1024;
+/** Upper bound on the bytes of one batch of reads. A single read may fill a batch. */
+export const readBytes: number = 256 * 1024;
 
 export class Sockets implements SocketHost {
   readonly native: NativeSockets;

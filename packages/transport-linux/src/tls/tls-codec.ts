@@ -1,6 +1,7 @@
 /** Loads the compiled TLS codec (`native/tls.c`), once for each thread, and describes its calls. */
 import { createRequire } from 'node:module';
 import type { SecureContext } from 'node:tls';
+import { readBytes } from '../sockets.ts';
 
 /** Parts of the result of `decrypt`; `tls.c` has the same values. */
 export const Decrypted = {
@@ -12,7 +13,9 @@ export const Decrypted = {
 
 /** Upper bound on the plaintext of one call of `encrypt`. */
 export const encryptBytesMax: number = 64 * 1024;
-/** Holds the largest read plus a record that began earlier, or the largest write plus overhead. */
+/** Holds the largest read plus a record that began earlier. */
+const plaintextBytes = readBytes + 32 * 1024;
+/** Holds the largest write plus overhead. */
 const bufferBytes = 128 * 1024;
 
 /** The state of a handshake after a step. It has no members while more input is needed. */
@@ -80,7 +83,7 @@ let loaded: TlsCodec | undefined;
 export function loadTlsCodec(): TlsCodec {
   if (loaded !== undefined) return loaded;
   const file = `../../native/tls-${process.platform}-${process.arch}.node`;
-  const plaintext = new Uint8Array(bufferBytes);
+  const plaintext = new Uint8Array(plaintextBytes);
   const ciphertext = new Uint8Array(bufferBytes);
   const native: NativeTls = createRequire(import.meta.url)(file).open(plaintext, ciphertext);
   loaded = {

@@ -1,6 +1,7 @@
 /** Copies bytes between a client's connection and its stream in a link, with backpressure. */
 import { systemClock, type Timer } from '@godwit/runtime';
 import type { ByteStream } from '../stream/byte-stream.ts';
+import { bodyBytesMax } from './frames.ts';
 import type { LinkStream } from './link-stream.ts';
 
 /** How long a TLS connection may take to close in order after its stream has ended. */
@@ -27,7 +28,7 @@ export function relay(client: ByteStream, linked: LinkStream): void {
   client.open({
     readsToEnd: true,
     onViolation: (message, isTooLarge) => linked.reportViolation(message, isTooLarge),
-    onData: chunk => linked.trySend(chunk) || forward(chunk, client, linked),
+    onData: chunk => forwardToLink(chunk, client, linked),
     onPart: bytes => linked.reportPart(bytes),
     onDrain: () => linked.resume(),
     onEnd: () => linked.endWriting(),
@@ -37,6 +38,14 @@ export function relay(client: ByteStream, linked: LinkStream): void {
       linked.closeAfterWriting(error === null ? undefined : (error.code ?? 'ECONNRESET'));
     },
   });
+}
+
+/** Sends a chunk frame by frame, and copies only the part that has to wait. */
+function forwardToLink(chunk: Uint8Array, client: ByteStream, linked: LinkStream): void {
+  let rest = chunk;
+  while (rest.length > bodyBytesMax && linked.trySend(rest.subarray(0, bodyBytesMax)))
+    rest = rest.subarray(bodyBytesMax);
+  if (!linked.trySend(rest)) forward(rest, client, linked);
 }
 
 function forward(chunk: Uint8Array, from: ByteStream, to: ByteStream): void {
