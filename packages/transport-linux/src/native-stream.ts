@@ -97,6 +97,12 @@ export class NativeStream implements ByteStream, SocketOwner {
     else this.#watch();
   }
 
+  tryWrite(head: Uint8Array, body: Uint8Array): number {
+    if (this.#is(ended | closed) || this.#backlog !== null) return 0;
+    const taken = this.#sockets.native.writeAll(this.#fd, [head, body], 0);
+    return this.#survives(taken) ? head.length + body.length : Math.max(0, taken);
+  }
+
   probeWhenIdle(idleSeconds: number): void {
     if (!this.#is(closed)) this.#sockets.native.probe?.(this.#fd, idleSeconds);
   }

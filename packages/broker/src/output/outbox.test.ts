@@ -56,6 +56,15 @@ class FakeStream implements ByteStream {
     if (this.takesAtOnce) this.take();
   }
 
+  /** The most that one `tryWrite` takes. */
+  room = 0;
+
+  tryWrite(head: Uint8Array, body: Uint8Array): number {
+    const bytes = Buffer.concat([head, body]).subarray(0, this.room);
+    this.#taken.push(bytes);
+    return bytes.length;
+  }
+
   get taken(): Buffer {
     return Buffer.concat(this.#taken);
   }
@@ -126,6 +135,13 @@ class Bench {
     this.outbox.append(bytes, 0, size);
   }
 
+  /** Spoils the bytes afterwards, as the next read would. */
+  sendOrAppend(size: number): void {
+    const bytes = this.#next(size).slice();
+    this.outbox.sendOrAppend(bytes, 0, size);
+    bytes.fill(0xee);
+  }
+
   claim(size: number): void {
     const at = this.outbox.claim(size);
     this.outbox.bytes.set(this.#next(size), at);
@@ -139,6 +155,7 @@ class Bench {
   assertAllSent(): void {
     assert(this.stream.taken.equals(Buffer.concat(this.#appended)), 'other bytes');
     assert.equal(this.outbox.queuedBytes, 0);
+    assert.equal(this.outbox.takenBytes, this.#appendedBytes);
     assert.equal(this.metrics.bytesSent, this.#appendedBytes);
     assert.equal(this.slabs.out.size, 0);
   }
@@ -195,6 +212,19 @@ suite('Outbox', () => {
     for (let count = 0; count < 40; count += 1) bench.append(16_384 + 10);
     const blocks = Math.ceil((40 * (16_384 + 10)) / largeSlabBytes);
     assert.equal(bench.slabs.out.size, blocks);
+  });
+
+  test('a large range is written at once as far as there is room, and the rest later', async () => {
+    for (const room of [0, 1, 9, 10, 11, 100_009, 100_010]) {
+      const bench = new Bench();
+      bench.stream.room = room;
+      bench.claim(10);
+      bench.sendOrAppend(100_000);
+      assert.equal(bench.stream.taken.length, room);
+      assert.equal(bench.outbox.queuedBytes, 100_010 - room);
+      await bench.clock.settle();
+      bench.assertAllSent();
+    }
   });
 
   test('puts a shared block in its place without copying it', async () => {
@@ -369,6 +399,8 @@ suite('Outbox', () => {
         if (random.chance(0.4)) bench.append(size);
         else if (random.chance(0.5)) bench.claim(size);
         else bench.share(size);
+        bench.stream.room = random.int(0, 80_000);
+        if (random.chance(0.2)) bench.sendOrAppend(random.int(30_000, 70_000));
         if (random.chance(0.3)) await bench.clock.settle();
         if (random.chance(0.4)) bench.stream.take(random.int(1, 3));
       }

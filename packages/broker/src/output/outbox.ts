@@ -1,6 +1,7 @@
 /**
  * The unsent bytes of one connection. They collect during an event loop turn and leave in one write
- * at its end. While a write is pending, the next one fills. An outbox knows nothing of packets.
+ * at its end. While a write is pending, the next one fills. Only a large range may leave earlier.
+ * An outbox knows nothing of packets.
  */
 import { copyBytes } from '@godwit/protocol';
 import type { ByteStream } from '@godwit/transport';
@@ -22,6 +23,8 @@ export interface OutboxContext {
 const none = new Uint8Array(0);
 /** Bytes per write. A slow client's progress shows in steps of this size. */
 const writtenBytesMax = 262_144;
+/** From this size on, a system call of its own is cheaper than a copy. */
+const directBytesMin = 32_768;
 
 /** Is notified when its outbox exceeds the budget, and when it has room again. */
 export interface OutboxOwner {
@@ -115,6 +118,35 @@ export class Outbox {
     if (this.#length + end - start > largeSlabBytes) next = this.#fillSlabs(from, start, end);
     const at = this.claim(end - next);
     copyBytes(from, next, end, this.bytes, at);
+  }
+
+  /**
+   * Like {@link append}, but a large range goes straight to a stream that has room, and only the
+   * rest is copied. All bytes that were claimed before must be filled in.
+   */
+  sendOrAppend(from: Uint8Array, start: number, end: number): void {
+    const next = end - start < directBytesMin ? start : start + this.#trySend(from, start, end);
+    if (next < end) this.append(from, next, end);
+  }
+
+  /** Offers the buffered bytes and a range to the stream. @returns the bytes taken of the range */
+  #trySend(from: Uint8Array, start: number, end: number): number {
+    const stream = this.#stream;
+    const isClear = this.#phase === Phase.open && this.#writing === 0 && this.#blocks === null;
+    if (!isClear || this.isFull || this.#owner.tap !== null || !stream.tryWrite) return 0;
+    const taken = stream.tryWrite(this.bytes.subarray(0, this.#length), from.subarray(start, end));
+    if (taken === 0) return 0;
+    const takenOfSlab = Math.min(taken, this.#length);
+    this.#context.metrics.bytesSent += taken;
+    this.takenBytes += taken;
+    this.queuedBytes -= takenOfSlab;
+    this.bytes.copyWithin(0, takenOfSlab, this.#length);
+    this.#length -= takenOfSlab;
+    if (this.#length === 0) {
+      this.#context.slabs.give(this.bytes);
+      this.bytes = none;
+    }
+    return taken - takenOfSlab;
   }
 
   /**

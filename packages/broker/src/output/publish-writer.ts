@@ -174,7 +174,7 @@ function writeParts(
   }
   if (!isLarge) copyBytes(message.bytes, message.payloadStart, message.payloadEnd, into, end);
   else if (message.sharesPayload()) outbox.appendShared(message.sharedPayload());
-  else outbox.append(message.bytes, message.payloadStart, message.payloadEnd);
+  else outbox.sendOrAppend(message.bytes, message.payloadStart, message.payloadEnd);
   return true;
 }
 

@@ -147,6 +147,11 @@ class TlsStream extends NativeStream {
     return 'tls';
   }
 
+  /** Takes nothing, because TLS may have encrypted bytes that it does not yet count as taken. */
+  override tryWrite(): number {
+    return 0;
+  }
+
   /** Always waits for the peer: its close_notify would reset a closed socket, and lose our data. */
   override end(): void {
     super.end();

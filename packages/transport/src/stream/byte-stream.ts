@@ -94,6 +94,12 @@ export interface ByteStream {
    */
   write(bytes: Uint8Array, done?: () => void): void;
   /**
+   * Writes as much of two blocks as the operating system takes now, and keeps neither. It calls no
+   * handler, so a broken connection is reported by a later read or `write`.
+   * @returns the number of bytes taken
+   */
+  tryWrite?(head: Uint8Array, body: Uint8Array): number;
+  /**
    * Asks a transport that buffers whole messages (WebSocket) to accept messages of `bytes`.
    * @returns `bytes`, or the listener's configured limit if that is lower
    */

@@ -36,6 +36,7 @@ export function byteStreamContract(
     ['calls done once for every block, in order', callsDoneInOrder],
     ['holds corked blocks back and sends them in order', corks],
     ['stops at pause, keeps the rest at the writer, drains after resume', pauses],
+    ['tryWrite sends exactly the bytes that it counts, and overtakes no write', triesWrites],
     ['end sends everything first, then closes both ends without error', endFlushes],
     ['end sends everything to a peer that is done, too', endAloneFlushes],
     ['end lets the peer write on, and drops it', endDropsInput],
@@ -277,6 +278,19 @@ async function pauses(near: ByteStream, far: ByteStream, backlogBytes: number): 
   await atFar.until(() => atFar.receivedBytes === backlogBytes);
   await atNear.until(() => atNear.drains > 0 && done === 3);
   assert.equal(near.bufferedBytes, 0);
+  atFar.assertReceived();
+}
+
+async function triesWrites(near: ByteStream, far: ByteStream, backlogBytes: number): Promise<void> {
+  opened(near);
+  const block = pattern(backlogBytes, 5);
+  const atFar = opened(far, block);
+  for (let at = 0; at < block.length; at += 100_000) {
+    const part = block.subarray(at, at + 100_000);
+    const taken = near.tryWrite?.(part.subarray(0, 10), part.subarray(10)) ?? 0;
+    if (taken < part.length) near.write(part.subarray(taken));
+  }
+  await atFar.until(() => atFar.receivedBytes >= backlogBytes);
   atFar.assertReceived();
 }
 
