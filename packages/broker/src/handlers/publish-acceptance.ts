@@ -85,7 +85,12 @@ export class PublishAcceptance {
       acknowledge(connection, message, packetId, ReasonCode.quotaExceeded);
       return undefined;
     }
-    return this.#distribute(connection, message, route, packetId);
+    // The message may have waited for a hook, a move or room. [MQTT-3.3.2-6]
+    const current =
+      message.expiresAtMs === 0
+        ? message
+        : message.withRemainingExpiry(this.#context.clock.wallMs());
+    return this.#distribute(connection, current, route, packetId);
   }
 
   #distribute(

@@ -297,6 +297,17 @@ export class Message implements PublishParts {
     return Math.max(0, wallMs + intervalMs - this.expiresAtMs);
   }
 
+  /**
+   * The message with the same deadline, and an interval without the whole seconds that have passed.
+   * Encoded frames and readers know only the interval. The message must have an expiry.
+   */
+  withRemainingExpiry(wallMs: number): Message {
+    if (this.ageMs(wallMs) < 1000 || this.isExpired(wallMs)) return this;
+    const copy = this.copy();
+    new DataView(copy.bytes.buffer).setUint32(copy.messageExpiryAt, this.remainingSeconds(wallMs));
+    return copy;
+  }
+
   /** A lasting copy of the message. All callers get the same copy. */
   kept(): Message {
     if (!this.#isPassing) return this;

@@ -35,7 +35,7 @@ export class LocalPublisher {
 
   /** Keeps a message until the pause of a move is over, within the memory limits of queues. */
   #hold(init: MessageInit): boolean {
-    const { queued, homes, hookRunner, metrics, router } = this.#context;
+    const { queued, homes, hookRunner, metrics, router, clock } = this.#context;
     const message = encodeMessage(init, '');
     // This throws for an invalid topic while the caller can still see it.
     router.route(message.bytes, message.topicStart, message.topicEnd);
@@ -44,9 +44,12 @@ export class LocalPublisher {
       return false;
     }
     queued.add(message);
+    const sinceMs = clock.wallMs();
     homes!.afterPause(() => {
       queued.remove(message);
-      hookRunner.notify('onPublish', null, () => this.#publish(publishedMessage(message), null));
+      const publish = () =>
+        this.#publish(publishedMessage(message), null, clock.wallMs() - sinceMs);
+      hookRunner.notify('onPublish', null, publish);
     });
     return true;
   }
@@ -67,11 +70,13 @@ export class LocalPublisher {
 
   /**
    * @param will the will being published; null for a message of the embedding program
+   * @param waitedMs how much of the message's expiry interval has already passed
    * @param onUnstored gets the message if the log had no room for it
    */
   #publish(
     init: MessageInit,
     will: PendingWill | null,
+    waitedMs = 0,
     onUnstored: (message: Message) => void = () => {
       this.#context.metrics.messagesDroppedStorageFull += 1;
     },
@@ -81,9 +86,11 @@ export class LocalPublisher {
     const route = router.route(given.bytes, given.topicStart, given.topicEnd);
     const sender: Sender =
       will === null ? program : { kind: 'will', client: will.client, owner: will.owner };
-    const message = runSteps(route.steps, given, sender);
-    if (message instanceof Rejection) return false;
-    message.startExpiry(clock.wallMs());
+    const passed = runSteps(route.steps, given, sender);
+    if (passed instanceof Rejection) return false;
+    const nowMs = clock.wallMs();
+    passed.startExpiry(nowMs - waitedMs);
+    const message = passed.expiresAtMs === 0 ? passed : passed.withRemainingExpiry(nowMs);
     message.account = retained.accounts.of(will?.account ?? '');
     message.willId = will?.id ?? 0;
     message.isWill = will !== null;
@@ -98,7 +105,12 @@ export class LocalPublisher {
       else hookRunner.notify('onPublish', will.client, call);
     }
     router.refresh(route);
-    const distributed = distribute(this.#context, message, route, null, 0);
+    // An expired message reaches no subscriber, but still replaces a retained value. [MQTT-3.3.2-5]
+    // An interval of 0 reaches connected subscribers, so a wait of less than a second does not count.
+    const isExpired = waitedMs >= 1000 && message.isExpired(nowMs);
+    if (isExpired) this.#context.metrics.messagesDroppedExpired += 1;
+    const target = isExpired ? route.withoutSubscribers() : route;
+    const distributed = distribute(this.#context, message, target, null, 0);
     if (will !== null) noteWill(message, route);
     if (distributed === unstored) onUnstored(message);
     return distributed.reasonCode === ReasonCode.success;
@@ -120,7 +132,7 @@ export class LocalPublisher {
       this.#context.metrics.willsPublished += 1;
       const { willDelayInterval: _, ...properties } = will.properties ?? {};
       try {
-        this.#publish({ ...will, properties }, pending, message => {
+        this.#publish({ ...will, properties }, pending, 0, message => {
           storing = this.#storeWill(pending, message);
         });
       } catch (error) {

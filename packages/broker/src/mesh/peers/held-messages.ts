@@ -47,6 +47,6 @@ export class HeldMessages {
   passTo(link: FrameStream): void {
     const nowMs = this.#clock.monotonicMs();
     for (const { forwarded, sinceMs } of this.#items)
-      link.sendForwarded({ ...forwarded, ageMs: Math.floor(nowMs - sinceMs) });
+      link.sendForwarded({ ...forwarded, ageMs: forwarded.ageMs + Math.floor(nowMs - sinceMs) });
   }
 }

@@ -131,7 +131,10 @@ export class Peer implements Receiver {
       );
     } else {
       // Subscribers get QoS 0 in order, so only the copy to be retained waits for the disk.
-      if (groups !== undefined) this.#sendOnce(message, { plain, groups, hops, publisher });
+      const ageMs = message.expiresAtMs === 0 ? 0 : message.ageMs(this.#context.clock.wallMs());
+      if (groups !== undefined) this.#sendOnce(message, ageMs, { plain, groups, hops, publisher });
+      // A direct frame has no field for the age.
+      else if (plain && ageMs > 0) this.#sendOnce(message, ageMs, null);
       else if (plain) this.#linkFor(1)?.sendDirect(message);
       if (keep !== undefined) this.enqueue(message, { keep, publisher }, true);
     }
@@ -147,12 +150,12 @@ export class Peer implements Receiver {
     this.queue.add(message, envelope === null ? null : JSON.stringify(envelope), isStored);
   }
 
-  #sendOnce(message: Message, envelope: Envelope): void {
+  #sendOnce(message: Message, ageMs: number, envelope: Envelope | null): void {
     this.#linkFor(1)?.sendForwarded({
       lane: Lane.none,
       number: 0,
-      ageMs: 0,
-      envelope: JSON.stringify(envelope),
+      ageMs,
+      envelope: envelope === null ? null : JSON.stringify(envelope),
       withProperties: true,
       packets: packetOf(message),
     });

@@ -135,15 +135,19 @@ export class PeerDelivery {
       if (waiting === undefined) continue;
       if (isPostponed) from.counters.messagesReceived -= 1;
       const packets = new Uint8Array(isPostponed ? bytes.subarray(reader.start) : reader.rest);
-      return waiting.then(() => this.#deliverRest(from, { ...forwarded, packets }));
+      return this.#deliverAfter(waiting, from, { ...forwarded, packets });
     }
     demand(reader.isEmpty, 'packet');
     return undefined;
   }
 
-  #deliverRest(from: Peer, rest: ForwardedMessage): Promise<void> | undefined {
+  async #deliverAfter(waiting: Promise<void>, from: Peer, rest: ForwardedMessage): Promise<void> {
+    const { clock } = this.#context;
+    const sinceMs = clock.wallMs();
+    await waiting;
+    const ageMs = rest.ageMs + clock.wallMs() - sinceMs;
     try {
-      return this.#table.timers.isStopped ? undefined : this.deliver(from, rest);
+      return this.#table.timers.isStopped ? undefined : this.deliver(from, { ...rest, ageMs });
     } catch (error) {
       from.link?.close(causeText(error));
       return undefined;
