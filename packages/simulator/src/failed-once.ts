@@ -89,4 +89,48 @@ export const failedOnce: readonly FailedOnce[] = [
   { seed: 194, steps: 200, homes: 3, switches: [...allBut('mount-points'), 'stored-rights'] },
   // Another home's message came before a client's own limits were in force, and emptied its queue.
   { seed: 3951, steps: 200, homes: 3, switches: [...allBut('changes'), 'stored-rights'] },
+  // A QoS 0 message that had waited for a move reached another home with its full expiry interval.
+  {
+    seed: 134,
+    steps: 200,
+    homes: 3,
+    switches: [
+      'delays',
+      'rewrites',
+      'mount-points',
+      'stamps',
+      'schemas',
+      'rights',
+      'flows',
+      'streams',
+      'presence',
+      'alarms',
+      'crashes',
+      'disk-faults',
+      'restarts',
+      'calendar',
+      'exports',
+      'changes',
+      'delayed-syncs',
+      'stored-rights',
+    ],
+  },
+  // The model expected a session to last that was refused just after the disk had got room.
+  {
+    seed: 753,
+    steps: 200,
+    switches: [
+      'delays',
+      'rewrites',
+      'subscribers',
+      'queues',
+      'presence',
+      'crashes',
+      'disk-faults',
+      'calendar',
+      'exports',
+      'changes',
+      'delayed-syncs',
+    ],
+  },
 ];
