@@ -47,6 +47,9 @@ export type PublishFields = Partial<Omit<PublishPacket, 'type' | 'topic' | 'payl
 export type SubscribeFields = Partial<Omit<SubscriptionRequest, 'filter'>> &
   Pick<SubscribePacket, 'properties'>;
 
+/** How long a server gets to close a WebSocket after DISCONNECT, as it should. (Section 3.14.4) */
+const serverCloseMs = 5_000;
+
 export class CaseClient extends RawClient {
   /** Client identifier in CONNECT unless it is overridden. */
   readonly clientId: string;
@@ -203,6 +206,18 @@ export class CaseClient extends RawClient {
   async disconnect(fields: Partial<Omit<DisconnectPacket, 'type'>> = {}): Promise<void> {
     const reasonCode = ReasonCode.normalDisconnection;
     this.send({ type: PacketType.disconnect, reasonCode, ...fields });
+    await this.closeAfterDisconnect();
+  }
+
+  /**
+   * Closes the connection once the server has handled the DISCONNECT that was just sent. A WebSocket
+   * confirms a Close frame even while earlier packets are unhandled, so the server has to close first.
+   */
+  async closeAfterDisconnect(): Promise<void> {
+    if (this.stream.kind === 'ws' || this.stream.kind === 'wss') {
+      // A server may leave the close to its client. The final check reports any other failure.
+      await this.expectClosed({ timeoutMs: serverCloseMs }).catch(() => {});
+    }
     this.stream.end();
     await this.expectClosed();
   }

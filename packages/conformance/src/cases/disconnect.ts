@@ -133,8 +133,7 @@ export const disconnectCases: readonly ConformanceCase[] = [
       for (const goodbye of [bytes`e0 00`, bytes`e0 01 00`, bytes`e0 02 00 00`]) {
         const { client, watcher } = await withWill(t);
         client.send(goodbye);
-        client.stream.end();
-        await client.expectClosed();
+        await client.closeAfterDisconnect();
         await t.expectNothing(watcher, await t.connect());
       }
     },
