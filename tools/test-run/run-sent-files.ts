@@ -27,6 +27,7 @@ interface Running {
 
 type WithIds<T> = T & { readonly testId?: number; readonly parentId?: number };
 
+const loading = 'loading the file';
 const send = (message: ProcessMessage): void => void process.send!(message);
 const describe = (error: unknown): string =>
   typeof error === 'string' ? error : inspect(error, { depth: 4 });
@@ -35,15 +36,22 @@ class FileRun {
   readonly #running = new Map<number | undefined, Running>();
   readonly #errors = new Set<unknown>();
   #inodes = new Set(socketInodes(process.pid));
+  #hasTests = false;
 
   async run(file: string): Promise<void> {
     process.env[ownerVariable] = `${process.pid} `;
     const stream = run({ files: [file], isolation: 'none' });
+    // For a file that is empty or does not load, Node makes up a test with the file's name.
+    const isPlaceholder = ({ name }: { name: string }): boolean => name === file;
+    let hasLoadError = false;
     // Listeners are called at once, so the parent also hears of a test that never yields.
     stream.on('test:dequeue', test => this.#start(test));
-    stream.on('test:complete', test => this.#end(test));
+    stream.on('test:complete', test => this.#end(test, isPlaceholder(test)));
     // A hook of the whole file fails without `test:complete`.
-    stream.on('test:fail', ({ name, details }) => this.#fail(name, details.error));
+    stream.on('test:fail', test => {
+      hasLoadError ||= isPlaceholder(test);
+      this.#fail(isPlaceholder(test) ? loading : test.name, test.details.error);
+    });
     const lateErrors: string[] = [];
     for await (const { type, data } of stream) {
       if (type === 'test:diagnostic') {
@@ -56,7 +64,11 @@ class FileRun {
       }
     }
     // Node hides an error that a file throws after it has declared a test. An import repeats it.
-    await import(pathToFileURL(file).href).catch(error => this.#fail('loading the file', error));
+    if (!hasLoadError)
+      await import(pathToFileURL(file).href).catch(error => this.#fail(loading, error));
+    if (!this.#hasTests && this.#errors.size === 0) {
+      send({ type: 'failed', title: loading, reason: 'the file declares no test' });
+    }
     if (process.exitCode && this.#errors.size === 0 && lateErrors.length === 0) {
       const reason = `process.exitCode was set to ${process.exitCode}`;
       send({ type: 'failed', title: 'outside a test', reason });
@@ -77,13 +89,15 @@ class FileRun {
     this.#sendRunning();
   }
 
-  #end(test: WithIds<EventData.TestComplete>): void {
+  #end(test: WithIds<EventData.TestComplete>, isPlaceholder: boolean): void {
     const { details, skip } = test;
-    const title = this.#titleOf(test);
+    const title = isPlaceholder ? loading : this.#titleOf(test);
+    const isTest = details.type !== 'suite' && !isPlaceholder;
+    this.#hasTests ||= isTest || skip !== undefined;
     this.#running.delete(test.testId);
     if (details.error !== undefined) this.#fail(title, details.error);
     else if (skip !== undefined) send({ type: 'skipped', title, reason: `${skip}` });
-    else if (details.type !== 'suite') send({ type: 'passed', title, ms: details.duration_ms });
+    else if (isTest) send({ type: 'passed', title, ms: details.duration_ms });
     const open = socketInodes(process.pid);
     const inodes = open.filter(inode => !this.#inodes.has(inode));
     this.#inodes = new Set(open);

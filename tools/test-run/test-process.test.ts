@@ -107,6 +107,12 @@ test('an error fails its own file once, wherever it is thrown', async t => {
   for (const source of [
     planted(error),
     error,
+    "throw 'boom';",
+    "import './boom.mjs';",
+    "import 'boom';",
+    "import { boom } from 'node:fs';",
+    "await import('./boom.mjs');",
+    'let boom, boom;',
     `test('a', () => {}); ${error}`,
     `suite('s', () => { ${error} });`,
     `test('a', () => {}); after(() => { ${error} });`,
@@ -118,5 +124,15 @@ test('an error fails its own file once, wherever it is thrown', async t => {
     match(failed[0], /boom/);
     const next = await run("test('a', () => {}); test('b', { skip: 'not here' });");
     deepEqual(next, ['passed a', 'skipped b: not here']);
+  }
+});
+
+test('a file without tests fails, but a file whose tests are skipped does not', async t => {
+  const { run } = start(t);
+  for (const source of ['', "suite('s', () => {});", 'after(() => {});']) {
+    deepEqual(await run(source), ['failed loading the file: the file declares no test'], source);
+  }
+  for (const kind of ['test', 'suite']) {
+    deepEqual(await run(`${kind}('a', { skip: 'not here' }, () => {});`), ['skipped a: not here']);
   }
 });
