@@ -20,8 +20,6 @@ import { Site } from '../../support/site.ts';
 import { payloadsOf, threadTest } from '../../support/threads.ts';
 
 const ids = Array.from({ length: 12 }, (_, n) => `device-${n}`).sort();
-/** The queue of the flow is stored as a session too. */
-const sessions = ids.length + 1;
 
 const launcher = fileURLToPath(new URL('../../../packages/cli/bin/godwit.js', import.meta.url));
 
@@ -94,8 +92,8 @@ test('data under a changing number of homes', { ...threadTest, timeout: 600_000 
       exportStore(dataDir, () => {}),
       /divided among homes/,
     );
-    const { session, retained, ban } = (await inspectStore(dataDir, 0)).counts;
-    deepEqual([session, retained, ban], [sessions, ids.length, 1]);
+    const { session, flow, retained, ban } = (await inspectStore(dataDir, 0)).counts;
+    deepEqual([session, flow, retained, ban], [ids.length, 1, ids.length, 1]);
     await rejects(inspectStore(join(dataDir, 'home-1'), 0), /only one home's part/);
     await rejects(Server.start(await loadConfig({ dataDir }), { write() {} }), /divided/);
     for (const name of ['home-1', 'homes.json', 'godwit.json']) {
@@ -122,7 +120,7 @@ test('data under a changing number of homes', { ...threadTest, timeout: 600_000 
     doesNotMatch(`${readdirSync(dataDir)}`, /home/);
     await expectAll(['one', 'two', 'three']);
     await site.stop();
-    equal((await inspectStore(dataDir, 0)).counts.session, sessions);
+    equal((await inspectStore(dataDir, 0)).counts.session, ids.length);
   });
 
   await t.test('the backup of two running homes has both, also after a repair', async () => {

@@ -28,6 +28,9 @@ export function storeText({ format, counts, queues, files }: StoreReport): strin
     ['bans', count(counts.ban)],
     ['users', count(counts.user)],
     ...(counts.setting ? [['settings', count(counts.setting)]] : []),
+    ...(counts.stream ? [['streams', count(counts.stream)]] : []),
+    ...(counts.workQueue ? [['work queues', count(counts.workQueue)]] : []),
+    ...(counts.flow ? [['flows', count(counts.flow)]] : []),
     ['message log', logText(files.accepts)],
     ['state log', logText(files.state)],
   ];

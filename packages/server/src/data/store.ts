@@ -7,6 +7,7 @@ import {
   presenceMarker,
   presencePrefix,
   readArchive,
+  readerKey,
   readStreamArchive,
 } from '@godwit/broker';
 import { systemClock } from '@godwit/runtime';
@@ -39,6 +40,7 @@ export interface QueueReport {
 export interface StoreReport {
   readonly format: number;
   readonly counts: {
+    /** The sessions of clients. */
     session: number;
     subscription: number;
     /** Each message counts once for each home, even if it is queued for several sessions. */
@@ -49,6 +51,12 @@ export interface StoreReport {
     user: number;
     /** Absent if there are no stored settings. */
     setting?: number;
+    /** Absent if there are no streams. */
+    stream?: number;
+    /** Absent if there are no work queues. */
+    workQueue?: number;
+    /** Flows with a stored backlog; absent if there are none. */
+    flow?: number;
   };
   /** How many of the retained messages the broker wrote itself, for presence. */
   readonly presenceMessages?: number;
@@ -56,6 +64,14 @@ export interface StoreReport {
   readonly queues: readonly QueueReport[];
   readonly files: Pick<DataReport, 'accepts' | 'state'>;
 }
+
+/** The count for each kind of reader. Dead letters belong to their work queue. */
+const readerCounts: Record<string, 'stream' | 'workQueue' | 'flow'> = {
+  stream: 'stream',
+  queue: 'workQueue',
+  dead: 'workQueue',
+  flow: 'flow',
+};
 
 /** The data is damaged. */
 export class DamageError extends Error {
@@ -78,7 +94,9 @@ export class DamageError extends Error {
  */
 export async function inspectStore(path: string, queuesMax: number): Promise<StoreReport> {
   const reports: StoreReport[] = [];
-  for (const folder of homeFolders(path)) reports.push(await inspectHome(join(path, folder)));
+  const readers = new Set<string>();
+  for (const folder of homeFolders(path))
+    reports.push(await inspectHome(join(path, folder), readers));
   const total = reports.reduce((a, b) => ({
     format: a.format,
     // Every home has a copy of all bans, users and settings.
@@ -90,8 +108,18 @@ export async function inspectStore(path: string, queuesMax: number): Promise<Sto
       state: joinLogs(a.files.state, b.files.state),
     },
   }));
+  const counts = { ...total.counts, ...countReaders(readers) };
   const longest = total.queues.toSorted((a, b) => b.waiting + b.inFlight - a.waiting - a.inFlight);
-  return { ...total, queues: longest.slice(0, queuesMax) };
+  return { ...total, counts, queues: longest.slice(0, queuesMax) };
+}
+
+/** Counts streams, work queues and flows by name, because several homes may hold parts of one. */
+function countReaders(clientIds: ReadonlySet<string>): Partial<StoreReport['counts']> {
+  const keys = Array.from(clientIds, clientId => readerKey(clientId).split('/'));
+  const counts: Partial<StoreReport['counts']> = {};
+  for (const [kind, group] of Map.groupBy(keys, ([prefix]) => readerCounts[prefix]))
+    counts[kind] = new Set(group.map(([, name]) => name)).size;
+  return counts;
 }
 
 function ownCounts({ counts: { session, subscription, message, retained, will } }: StoreReport) {
@@ -111,17 +139,24 @@ function sum<K extends string>(
   return total;
 }
 
-async function inspectHome(path: string): Promise<StoreReport> {
+/** @param readers gets the client identifiers of the sessions that the broker keeps for readers */
+async function inspectHome(path: string, readers: Set<string>): Promise<StoreReport> {
   const { accepts, state, problems } = await inspectData(await openDisk(path));
   if (problems.length > 0) throw new DamageError(path, problems);
   const none = { session: 0, subscription: 0, message: 0, retained: 0, will: 0, ban: 0, user: 0 };
   const counts: StoreReport['counts'] = none;
   const queues = new Map<string, QueueReport & { readonly sentUpTo: number }>();
+  const isReader = ({ clientId }: ArchivedTarget) => readers.has(clientId) && !queues.has(clientId);
   const presence = { isOn: false, records: 0 };
   const format = await withEngine(path, async (engine, found) => {
     await engine.start();
     for await (const record of readArchive(engine)) {
-      if (record.kind === 'session' && record.owner === homeOwner) continue;
+      if (record.kind === 'session' && record.owner?.startsWith('\0')) {
+        if (record.owner !== homeOwner) readers.add(record.clientId);
+        continue;
+      }
+      if (record.kind === 'subscription' && !queues.has(record.clientId)) continue;
+      if (record.kind === 'message' && record.targets.every(isReader)) continue;
       counts[record.kind] = (counts[record.kind] ?? 0) + 1;
       if (record.kind === 'retained') {
         presence.isOn ||= record.topic === presenceMarker;
