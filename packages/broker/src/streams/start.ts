@@ -25,12 +25,11 @@ export function parseStart(text: string, nowMs: number): Start | null {
   if (offset !== null) return { offset: Number(offset[1]) };
   const ago = /^-(\d{1,9})([smhd])$/.exec(text);
   if (ago !== null) return { timeMs: nowMs - Number(ago[1]) * unitMs[ago[2]] };
-  // A reader that resumes at its last time plus one begins with 1, as does one that counts offsets.
-  if (/^(0+|1)$/.test(text)) return { timeMs: 0 };
   // Times are rounded down, so that a reader may see repeats but no gap.
-  if (/^\d{15,18}$/.test(text)) return { timeMs: Number(text.slice(0, -3)) };
   if (/^(\d{10}(\.\d+)?|\d{13}|\d{19})$/.test(text))
     return { timeMs: Number(text.replace('.', '').padEnd(13, '0').slice(0, 13)) };
+  // A number of any other length is in microseconds, like the user property `ts`.
+  if (/^\d{1,18}$/.test(text)) return { timeMs: Number(text.slice(0, -3)) };
   const [, day, time = '00:00', zone = 'Z'] = isoTime.exec(text) ?? [];
   const timeMs = Date.parse(`${day}T${time}${zone}`);
   return !Number.isNaN(timeMs) && isCalendarDay(day) ? { timeMs } : null;
