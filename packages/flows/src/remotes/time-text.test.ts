@@ -1,8 +1,8 @@
-import { equal, throws } from 'node:assert/strict';
+import { equal } from 'node:assert/strict';
 import { test } from 'node:test';
 import { instantMs, readTime } from './time-text.ts';
 
-test('an abbreviation that several zones share means the zone that the rule names', () => {
+test('an abbreviation that several zones share is American, unless the rule’s zone uses it', () => {
   const hourOf = (name: string, zone?: string): number =>
     new Date(instantMs(readTime(`Sun Mar 1 12:00:00 ${name} 2026`)!, zone)).getUTCHours();
   for (const [name, zone, hour] of [
@@ -13,8 +13,13 @@ test('an abbreviation that several zones share means the zone that the rule name
     ['UTC', 'Asia/Shanghai', 12],
     ['CST', 'America/New_York', 18],
     ['CST', undefined, 18],
+    ['CST', 'Asia/Tokyo', 18],
+    ['EST', 'Asia/Kolkata', 17],
+    ['PST', 'Asia/Shanghai', 20],
+    ['CST', 'PRC', 4],
+    ['CST', 'Australia/Darwin', 2],
+    ['MST', 'Asia/Kuala_Lumpur', 4],
   ] as const) {
     equal(hourOf(name, zone), hour, `${name} in ${zone}`);
   }
-  throws(() => hourOf('CST', 'Asia/Tokyo'), /CST names several zones/);
 });

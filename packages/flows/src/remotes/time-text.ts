@@ -38,8 +38,14 @@ const namedOffsets = new Map(
   }).map(([name, hours]) => [name, `${hours < 0 ? '-' : '+'}0${Math.abs(hours)}:00`]),
 );
 
-/** The hours that North American abbreviations stand for in China, the Philippines, Malaysia and Australia. */
-const easternHours = new Map(Object.entries({ CST: 8, PST: 8, MST: 8, EST: 10, EDT: 11 }));
+/** The zones that use North American abbreviations for themselves, with the offsets in hours. */
+const localAbbreviations: readonly [zones: RegExp, hours: Partial<Record<string, number>>][] = [
+  [/^(Asia\/(Shanghai|Chongqing|Harbin|Hong_Kong|Macau|Taipei)|PRC|ROC)$/i, { CST: 8 }],
+  [/^Asia\/Manila$/i, { PST: 8 }],
+  [/^Asia\/(Kuala_Lumpur|Kuching)$/i, { MST: 8 }],
+  [/^Australia\//i, { CST: 9.5, CDT: 10.5, EST: 10, EDT: 11 }],
+  [/^America\/Havana$/i, { CST: -5, CDT: -4 }],
+];
 
 const clock = String.raw`(?<H>\d\d?):(?<M>\d\d?)(?::(?<S>\d\d?)(?:[.,](?<f>\d+))?)?(?: ?(?<p>[AP]M))?`;
 const yearFirst = [
@@ -92,14 +98,14 @@ export function readFormattedTime(text: string, format: string): ShownTime | nul
 /**
  * Milliseconds since 1970, without the fraction.
  * @param defaultZone applies if the text has no zone; UTC by default
- * @throws RangeError for an unknown or ambiguous zone, or a time that the zone's clocks skip
+ * @throws RangeError for an unknown zone, or a time that the zone's clocks skip
  */
 export function instantMs(shown: ShownTime, defaultZone?: string): number {
   const { local, zone: own, zoneText = '' } = shown;
   const [shownMs, zone] = [Date.parse(`${local}Z`), own ?? defaultZone];
   if (zone === undefined) return shownMs;
   if (own !== undefined && /^[+-]/.test(own))
-    return shownMs - (localOffsetMs(zoneText, defaultZone, shownMs) ?? offsetMs(own));
+    return shownMs - (localOffsetMs(zoneText, defaultZone) ?? offsetMs(own));
   // When the clocks go back, both offsets fit, and the first gives the earlier instant.
   for (const offset of [offsetAt(zone, shownMs - dayMs), offsetAt(zone, shownMs + dayMs)]) {
     if (offsetAt(zone, shownMs - offset) === offset) return shownMs - offset;
@@ -107,17 +113,10 @@ export function instantMs(shown: ShownTime, defaultZone?: string): number {
   throw new RangeError(`the clocks of ${zone} skip ${local}`);
 }
 
-/** What an abbreviation such as `CST` means if `zone` is in Asia, Australia or Cuba; else null. */
-function localOffsetMs(name: string, zone: string | undefined, atMs: number): number | null {
-  if (zone === 'America/Havana' && /^C[SD]T$/i.test(name))
-    return (/D/i.test(name) ? -4 : -5) * hourMs;
-  const hours = easternHours.get(name.toUpperCase());
-  const offset = hours === undefined || zone === undefined ? 0 : offsetAt(zone, atMs);
-  if (offset < 5 * hourMs) return null;
-  if (offset === hours! * hourMs) return offset;
-  throw new RangeError(
-    `${name} names several zones, and ${zone} is none of them; name the device's zone`,
-  );
+/** The offset of an abbreviation such as `CST` in `zone`; null if that zone does not use it. */
+function localOffsetMs(name: string, zone = ''): number | null {
+  const hours = localAbbreviations.find(([zones]) => zones.test(zone))?.[1][name.toUpperCase()];
+  return hours === undefined ? null : hours * hourMs;
 }
 
 function offsetAt(zone: string, atMs: number): number {
