@@ -192,6 +192,7 @@ export {
 } from './shares/share-map.ts';
 export { parseStart, type Start } from './streams/start.ts';
 export {
+  filledQueueOptions,
   type QueueOptions,
   queueDefaults,
   type StreamDefinitions,

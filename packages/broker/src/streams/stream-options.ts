@@ -34,14 +34,19 @@ export const queueDefaults: Omit<FilledOptions, 'name' | 'filter'> = {
 /** Upper bound on streams and queues together. */
 const definitionsMax = 64;
 
-export function queueSettings(options: QueueOptions): QueueSettings {
+/** A queue's options with the defaults that are in force. */
+export function filledQueueOptions(options: QueueOptions): FilledOptions {
   const given = Object.entries(options).filter(([, value]) => value !== undefined);
   return {
+    ...options,
     ...queueDefaults,
     ...Object.fromEntries(given),
     workSecondsMax: workSecondsOf(options),
-    countsEveryRun: options.attemptsMax !== undefined,
-  } as QueueSettings;
+  };
+}
+
+export function queueSettings(options: QueueOptions): QueueSettings {
+  return { ...filledQueueOptions(options), countsEveryRun: options.attemptsMax !== undefined };
 }
 
 /** How long a worker may keep a job. Only a concurrent worker's pings extend `ackSeconds`. */

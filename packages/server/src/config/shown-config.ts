@@ -1,4 +1,5 @@
 /** Redacts the secrets in a configuration. */
+import { filledQueueOptions } from '@godwit/broker';
 import { shownRemoteUrl, shownTo } from '@godwit/flows/secrets';
 import type { Config } from './config.ts';
 import { nodeAt, rootNode, type SchemaNode } from './schema-node.ts';
@@ -15,7 +16,9 @@ const token = /^(\s*(?:natss?|tls):\/\/)[^:@]+@/i;
 
 /** Copies `config`, redacting URL queries and the values that the schema marks as secret. */
 export function shownConfig(config: Config): Config {
-  return withoutSecrets(config, rootNode) as Config;
+  // The schema leaves some keys of a queue unset, but scripts read their values.
+  const queues = config.queues?.map(filledQueueOptions);
+  return withoutSecrets({ ...config, queues }, rootNode) as Config;
 }
 
 /** Redacts one configuration value. @param key such as `admin.tokens.0.sha256` */
