@@ -89,15 +89,17 @@ test('configured bans and the end of a token are right after such a restart', as
 });
 
 const todayMs = 56 * yearMs;
-for (const [name, wrongDatesMs] of Object.entries({
-  'in 1970': [0],
-  'twice in 1970': [0, 0],
-  'three days behind': [todayMs - 3 * 86_400_000],
-  'a year ahead': [todayMs + yearMs],
-  'twice a year ahead': [todayMs + yearMs, todayMs + yearMs + 5000],
-})) {
+for (const [name, wrongDatesMs, downtimeDaysMax] of [
+  ['in 1970', [0]],
+  ['twice in 1970', [0, 0]],
+  ['three days behind', [todayMs - 3 * 86_400_000]],
+  ['a year behind', [todayMs - yearMs]],
+  ['eleven years ahead', [todayMs + 11 * yearMs]],
+  ['a year ahead with a limit of 90 days', [todayMs + yearMs], 90],
+  ['twice a year ahead with a limit of 90 days', [todayMs + yearMs, todayMs + yearMs + 5000], 90],
+] as const) {
   test(`booting ${name} ends no deadline, and the real downtime counts afterwards`, async () => {
-    let world = await worldWithDeadlines();
+    let world = await worldWithDeadlines(downtimeDaysMax);
     world.clock.setWallMs(todayMs);
     const bootAt = async (dateMs: number): Promise<void> => {
       await world.clock.advance(5000);
@@ -112,6 +114,7 @@ for (const [name, wrongDatesMs] of Object.entries({
 
 for (const [days, downtimeDaysMax, counts] of [
   [60, undefined, true],
+  [365, undefined, true],
   [365, 400, true],
   [30, 7, false],
 ] as const) {

@@ -29,7 +29,7 @@ export class SteadyClock implements Clock {
   #formerLeadMs: number | null = null;
 
   /** @param downtimeDaysMax a longer downtime is taken for a wrong calendar */
-  constructor(system: Clock, downtimeDaysMax = 90) {
+  constructor(system: Clock, downtimeDaysMax = 3650) {
     if (!(downtimeDaysMax > 0)) throw new RangeError('downtimeDaysMax must be above 0');
     this.#downtimeMsMax = downtimeDaysMax * 86_400_000;
     this.#system = system;

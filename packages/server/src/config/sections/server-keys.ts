@@ -181,7 +181,7 @@ export const storageKeys: Keys<StorageConfig> = {
     type: integer(1, 36_500),
     help:
       'If the system clock shows a longer downtime at a start, the broker takes the clock for wrong, ' +
-      'and nothing expires because of it. Default: 90.',
+      'and nothing expires because of it. Default: 3650.',
   },
   backup: {
     type: table(backupKeys),
