@@ -14,7 +14,7 @@ import type { Session } from '../session/session.ts';
 import { type Feed, neverAnswered } from '../session/session-feeds.ts';
 import type { JobAttempt, Join, Offer, Result } from './store-port.ts';
 import { viewOf, withProperties } from './stored-packet.ts';
-import { jobSecondsMax, type QueueOptions } from './stream-options.ts';
+import { jobSecondsMax, type QueueOptions, queueDefaults } from './stream-options.ts';
 import type { LinkedWorker, WorkerLink } from './worker-link.ts';
 
 const tooLarge = { failure: "the job exceeds the worker's Maximum Packet Size" };
@@ -189,6 +189,13 @@ export class QueueFeed implements Feed, LinkedWorker {
     return jobSecondsMax(options, this.#state.concurrency !== undefined);
   }
 
+  /** How long the worker may still be busy with a job. Its success counts even after a timeout. */
+  get #lateAnswerSeconds(): number {
+    if (this.#state.concurrency !== undefined) return this.#jobSecondsMax;
+    const { workSecondsMax = queueDefaults.workSecondsMax } = this.#host.queueOf(this.#queue) ?? {};
+    return Math.max(this.#jobSecondsMax, workSecondsMax);
+  }
+
   /**
    * MQTT cannot take a message back, so only a new session frees a window that is full of timed-out
    * jobs. A lasting session would get the same jobs again.
@@ -197,7 +204,7 @@ export class QueueFeed implements Feed, LinkedWorker {
     const { inflightMax, expirySeconds, outlet } = this.#subscription.receiver;
     const isFull = this.#sent.size >= inflightMax && expirySeconds === 0;
     this.#fullSeconds = isFull ? this.#fullSeconds + 1 : 0;
-    if (!isFull || this.#fullSeconds <= 2 * this.#jobSecondsMax) return;
+    if (!isFull || this.#fullSeconds <= 2 * this.#lateAnswerSeconds) return;
     outlet?.explainEnd?.('unanswered_jobs', `the queue ${this.#queue}`);
     outlet?.disconnect(ReasonCode.serverBusy);
   }

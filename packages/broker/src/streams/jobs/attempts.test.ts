@@ -90,7 +90,7 @@ for (const [name, kind] of Object.entries(kinds)) {
   for (const act of ['refuses', 'never answers', 'crashes', 'disconnects'] as const) {
     test(`no job runs more often than attemptsMax if workers ${name} and each ${act}`, async () => {
       for (const attemptsMax of [1, 2]) {
-        const shop = await Workshop.start({ attemptsMax, ackSeconds: 2 });
+        const shop = await Workshop.start({ attemptsMax, ackSeconds: 2, workSecondsMax: 2 });
         for (const _ of numbers(2)) await shop.hire(kind, () => act);
         shop.add(numbers(6));
         await shop.work(100);
@@ -103,7 +103,7 @@ for (const [name, kind] of Object.entries(kinds)) {
 
   for (const count of [1, 3]) {
     test(`a job that is never answered stops no other, if ${count} workers ${name}`, async () => {
-      const shop = await Workshop.start({ ackSeconds: 2, inflightMax: 1 });
+      const shop = await Workshop.start({ ackSeconds: 2, workSecondsMax: 2, inflightMax: 1 });
       for (const _ of numbers(count))
         await shop.hire(kind, job => (job === 'bad' ? 'never answers' : 0));
       shop.add(['bad']);
@@ -131,6 +131,14 @@ for (const [queue, seconds] of [
     assert.equal(shop.second, seconds);
   });
 }
+
+test('a worker with a Receive Maximum of 1 finishes jobs that take far beyond ackSeconds', async () => {
+  const shop = await Workshop.start({ ackSeconds: 2 });
+  await shop.hire({ receiveMaximum: 1 }, () => 30);
+  shop.add(numbers(2));
+  await shop.work(70);
+  assert.deepEqual([shop.runs, shop.info.counts.done], [numbers(2), 2]);
+});
 
 for (const broken of [1, 2]) {
   test(`retries wait for a busy worker beside ${broken} that fail every job`, async () => {
