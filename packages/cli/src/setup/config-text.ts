@@ -53,6 +53,8 @@ ${tls === 'none' ? '' : secured}${plainPort === undefined ? '' : plain}
 # Sessions, queued messages and retained messages survive a restart here.
 [storage]
 dataDir = ${quoted(dataDir)}
+# A longer downtime is taken for a wrong clock, and nothing expires because of it.
+downtimeDaysMax = 90
 
 # Mosquitto's clients disconnect when they receive a topic with a control character.
 [topics]
