@@ -161,15 +161,16 @@ test('a worker that fails every job gets few of them, while the others keep thei
 });
 
 for (const [attemptsMax, dead] of [
-  [1, 14],
-  [2, 0],
+  [1, 100],
+  [2, 9],
+  [3, 0],
 ]) {
   test(`an outage of five minutes costs ${dead} of 100 jobs with attemptsMax = ${attemptsMax}`, async () => {
     const shop = await Workshop.start({ attemptsMax });
     await shop.hire({ concurrency: 1 }, () => (shop.second < 300 ? 'refuses' : 0));
     shop.add(numbers(100));
     await shop.work(300);
-    assert.equal(shop.info.isFailing, true);
+    assert.equal(shop.info.isFailing, dead < 100);
     await shop.work(61);
     assert.deepEqual([shop.info.deadLetters, shop.info.counts.done], [dead, 100 - dead]);
   });
@@ -187,6 +188,16 @@ for (const [before, after] of [
     shop.add([...bad(before), ...numbers(5), ...bad(after)]);
     await shop.hire({ concurrency: 1 }, job => (job === 'bad' ? 'refuses' : 0));
     await shop.work(20);
+    assert.equal(shop.info.counts.done, 5);
+  });
+}
+
+for (const attemptsMax of [1, 3]) {
+  test(`600 bad jobs hold up no good one with attemptsMax = ${attemptsMax}`, async () => {
+    const shop = await Workshop.start({ attemptsMax });
+    for (const _ of numbers(2)) await shop.hire({}, job => (job === 'bad' ? 'refuses' : 0));
+    shop.add([...new Array(600).fill('bad'), ...numbers(5)]);
+    await shop.work(3);
     assert.equal(shop.info.counts.done, 5);
   });
 }

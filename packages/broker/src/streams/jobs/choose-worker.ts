@@ -35,8 +35,11 @@ export function chooseWorker(
 ): Worker | 'busy' | 'withheld' {
   let best: Worker | 'busy' | 'withheld' = 'busy';
   let bestRank = Number.POSITIVE_INFINITY;
+  // New jobs pass a row of bad ones. Only a job's single attempt is saved for a better worker.
+  const heedsPauses =
+    job.attempts > 0 || (isLastRun(job, settings) && hasSoundWorker(job, workers));
   for (const worker of workers) {
-    if (worker === reserved || !worker.hasRoomFor(job, settings)) continue;
+    if (worker === reserved || !worker.hasRoomFor(job, settings, heedsPauses)) continue;
     const rank = worker.load + (worker.isDoubtful ? settings.inflightMax : 0);
     if (job.withheld?.from.has(worker)) best = best === 'busy' ? 'withheld' : best;
     else if (rank < bestRank) [best, bestRank] = [worker, rank];
@@ -46,6 +49,13 @@ export function chooseWorker(
   const isRisky = typeof best === 'object' && best.isStalled && isLastRun(job, settings);
   const isBetter = (one: Worker): boolean => one.isHealthy && !job.withheld?.from.has(one);
   return isRisky && [...workers].some(isBetter) ? 'busy' : best;
+}
+
+/** Whether a worker that is neither stalled nor failing may get the job, now or once it has room. */
+function hasSoundWorker(job: OpenJob<Worker>, workers: Iterable<Worker>): boolean {
+  for (const one of workers)
+    if (one.takesJobs && !one.isDoubtful && !job.withheld?.from.has(one)) return true;
+  return false;
 }
 
 function lowest(workers: Iterable<Worker>, rankOf: (worker: Worker) => number): Worker | null {

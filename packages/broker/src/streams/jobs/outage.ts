@@ -31,14 +31,6 @@ export class Outage {
     return this.#failedInARow >= failedJobsMin;
   }
 
-  /**
-   * Whether a slowed queue should try its newest job next, instead of its oldest. While all jobs
-   * fail, this changes with each failure, so that a row of bad jobs does not hold up the rest.
-   */
-  get triesNewestJob(): boolean {
-    return this.isTotal && (this.#failedInARow - failedJobsMin) % 2 === 0;
-  }
-
   get isOn(): boolean {
     return this.isTotal || this.#excused.size > 0;
   }

@@ -321,11 +321,9 @@ export class WorkQueue implements ReaderOwner {
 
   #dispatchNew(reserved: Worker | null): void {
     const jobs = this.#new;
-    const takesNewest = this.#settings.countsEveryRun && this.#attempts.outage.triesNewestJob;
     while (this.#isDispatching && jobs.length > 0) {
-      if (!this.#place(jobs.at(takesNewest ? -1 : 0)!, this.#parts.workers(), reserved)) return;
-      if (takesNewest) jobs.pop();
-      else jobs.shift();
+      if (!this.#place(jobs[0], this.#parts.workers(), reserved)) return;
+      jobs.shift();
     }
     this.#readMore();
   }

@@ -50,11 +50,11 @@ export class Worker {
     return this.isStalled || this.#pauses > 0;
   }
 
-  hasRoomFor(job: OpenJob<Worker>, settings: QueueSettings): boolean {
+  /** @param heedsPauses whether the job waits while the worker is slowed after failures */
+  hasRoomFor(job: OpenJob<Worker>, settings: QueueSettings, heedsPauses: boolean): boolean {
     const slots = Math.min(this.joined.window, settings.inflightMax);
     if (this.load >= slots || !this.#canReceive) return false;
-    // A new job need not wait where an outage cannot cost it its attempts.
-    const isSlowed = this.#pauses > 0 && (settings.countsEveryRun || job.attempts > 0);
+    const isSlowed = this.#pauses > 0 && heedsPauses;
     if (isSlowed && this.#pauseLeftMs > 0) return false;
     const { firstJob } = this;
     if (firstJob === undefined) return true;
