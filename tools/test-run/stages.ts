@@ -25,7 +25,6 @@ const cores = Math.min(8, availableParallelism());
 
 const systems = {
   command: 'npm run test:systems',
-  processes: 1,
   sharesProcess: false,
   hangMs: 15 * minuteMs,
   closeMs: 2 * minuteMs,
@@ -51,8 +50,8 @@ export const stages: readonly Stage[] = [
     hangMs: 10 * minuteMs,
     closeMs: minuteMs,
   },
-  { name: 'systems', patterns: ['test/system/!(cluster)/**/*.test.ts'], ...systems },
-  { name: 'cluster', patterns: ['test/system/cluster/**/*.test.ts'], ...systems },
+  { name: 'systems', patterns: ['test/system/!(cluster)/**/*.test.ts'], processes: 2, ...systems },
+  { name: 'cluster', patterns: ['test/system/cluster/**/*.test.ts'], processes: 1, ...systems },
 ];
 
 const withSlashes = (path: string): string => path.replaceAll('\\', '/');
