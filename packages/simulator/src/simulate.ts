@@ -43,7 +43,7 @@ export async function simulate({
   print,
 }: SimulateOptions): Promise<Verdict> {
   const trace = new Trace(print ?? null);
-  const drawn = switches === undefined ? draw(seed) : { switches, homes: 1 };
+  const drawn = switches === undefined ? draw(seed, homes) : { switches, homes: 1 };
   await loadModules();
   trace.add(`on: ${drawn.switches.join(', ')}`);
   const world = new World(seed, homes ?? drawn.homes, new Set(drawn.switches), trace, fault ?? {});

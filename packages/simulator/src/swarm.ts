@@ -51,12 +51,19 @@ const ownDiskOnly: readonly string[] = ['disk-faults', 'exports'];
 /** Upper bound on the time without faults in which all promises must be fulfilled. */
 const calmSecondsMax = 600;
 
-/** The switches and the number of homes of a seed. */
-export function draw(seed: number): { switches: readonly string[]; homes: number } {
+/**
+ * The switches and the number of homes of a seed.
+ * @param givenHomes replaces the seed's number of homes, on which some switches depend
+ */
+export function draw(
+  seed: number,
+  givenHomes?: number,
+): { switches: readonly string[]; homes: number } {
   const random = new SeededRandom((seed * 31 + 5) >>> 0);
   const chance = random.pick([0.3, 0.6, 0.9]);
   const drawn = allSwitches.filter(name => name !== 'takeovers' && random.chance(chance));
-  const homes = random.pick([1, 1, 1, 3]);
+  const drawnHomes = random.pick([1, 1, 1, 3]);
+  const homes = givenHomes ?? drawnHomes;
   const isSteady = homes === 1 && random.chance(0.15);
   const isCluster = homes === 1 && !isSteady && random.chance(0.2);
   if (isCluster) drawn.push('takeovers');
