@@ -50,7 +50,7 @@ export function serverHooks(
   return {
     ...accessHooks(auth, security, log, clock, note),
     ...attributeHook(attributes, security),
-    ...storageWarnings(often),
+    ...storageWarnings(often, clock),
     ...topicWarnings(often, clock),
     onLoad({ state, reasons, loopDelayMs, memoryBytes }) {
       const fields = { reasons: reasons.join(', '), loopDelayMs, memoryBytes };

@@ -1,5 +1,6 @@
 /** Logs full queues, full memory and full storage. */
 import type { Hooks } from '@godwit/broker';
+import type { Clock } from '@godwit/runtime';
 import type { FrequentLog } from './frequent-log.ts';
 
 const queueTexts = {
@@ -10,14 +11,23 @@ const queueTexts = {
 const memoryText =
   'the memory budget (limits.memoryBudgetBytes) has no room for these holders; see "godwit ctl status"';
 const fullText = 'storage is full (the disk or storage.bytesMax); nothing new can be stored';
+/** The log names a refused holder of memory once in this time. */
+const memoryRepeatMs = 600_000;
 
 export function storageWarnings(
   log: FrequentLog,
+  clock: Clock,
 ): Pick<Hooks, 'onQueueAlarm' | 'onMemoryFull' | 'onStorageHealth'> {
   let isFull = false;
+  const quietUntilMs = new Map<string, number>();
   return {
     onQueueAlarm: ({ level, ...fields }) => log.write('warn', queueTexts[level], fields),
-    onMemoryFull: holders => log.write('warn', memoryText, { holders: holders.join(',') }),
+    onMemoryFull(holders) {
+      const nowMs = clock.monotonicMs();
+      if (holders.every(holder => nowMs < (quietUntilMs.get(holder) ?? nowMs))) return;
+      for (const holder of holders) quietUntilMs.set(holder, nowMs + memoryRepeatMs);
+      log.write('warn', memoryText, { holders: holders.join(',') });
+    },
     onStorageHealth(health) {
       if (health !== (isFull ? 'ready' : 'full')) return;
       isFull = !isFull;
