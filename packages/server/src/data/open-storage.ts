@@ -2,10 +2,12 @@
 
 import { join } from 'node:path';
 import { systemClock } from '@godwit/runtime';
+import { affordable } from '@godwit/runtime/memory';
 import type { Engine } from '@godwit/storage';
 import {
   DataDirectory,
   type Disk,
+  defaultLocalLimits,
   LocalEngine,
   type LocalEngineOptions,
   NodeDisk,
@@ -15,8 +17,9 @@ import { removeManifest } from './backup-manifest.ts';
 import { refuseNodeFolder, removeMarker } from './copy-marker.ts';
 import { refuseDivided } from './home-folders.ts';
 
+const mib = 1024 ** 2;
 /** A replicated log is trimmed file by file, so smaller files free the log servers' space sooner. */
-const replicatedLimits = { segmentBytes: 16 * 1024 ** 2 };
+const replicatedSegmentBytes = 16 * mib;
 
 /** One home's part of a data directory. */
 export interface StoragePart {
@@ -60,7 +63,11 @@ export async function openStorage(
     disk ?? (await openFolder(part ? join(dataDir, folder) : dataDir, count)),
   );
   if (disk === undefined) await Promise.all([removeMarker(dataDir), removeManifest(dataDir)]);
-  const limits = { acceptBytesMax: bytesMax, cacheBytesMax, ...(disk && replicatedLimits) };
+  // At the start, each home reads a whole segment into memory.
+  const segmentBytes = disk
+    ? replicatedSegmentBytes
+    : affordable(defaultLocalLimits.segmentBytes / mib, count * mib) * mib;
+  const limits = { acceptBytesMax: bytesMax, cacheBytesMax, segmentBytes };
   // A failover is routine in a cluster, and must not take retained messages back in time.
   const syncIntervalMs = disk ? 0 : (config.syncIntervalMs ?? defaultSyncIntervalMs);
   // Damage ends a cluster node's term, and the node fetches its copy from the log servers again.
