@@ -46,10 +46,9 @@ export class Garbage {
 
   /** Call it once a second. An idle broker allocates nothing, so V8 would keep its garbage. */
   sample(): void {
-    const { bytes, share } = memoryUse();
-    this.#tightSamples = share < tightShare ? 0 : this.#tightSamples + 1;
+    this.#tightSamples = memoryUse().share < tightShare ? 0 : this.#tightSamples + 1;
     // Wait twice as long each time, because the memory may all be in use.
-    if (Number.isInteger(Math.log2(this.#tightSamples))) this.#collect(bytes);
+    if (Number.isInteger(Math.log2(this.#tightSamples))) this.#collect();
     else this.check();
   }
 
@@ -59,16 +58,20 @@ export class Garbage {
     this.#lowestBytes = Math.min(this.#lowestBytes, bytes);
     if (bytes - this.#lowestBytes < Math.max(growthBytesMin, this.#budgetBytes / 16)) return;
     if (share < tightShare && residentBytes() < tightFraction * this.#budgetBytes) return;
-    this.#collect(bytes);
+    this.#collect();
   }
 
-  #collect(bytes: number): void {
+  #collect(): void {
     if (collect === undefined) {
       setFlagsFromString('--expose-gc');
       collect = runInNewContext('globalThis.gc');
       setFlagsFromString('--no-expose-gc');
     }
     collect?.();
+    // V8 frees dead buffers in the background, and counts them until the next collection.
+    collect?.({ type: 'minor' });
+    const { bytes, share } = memoryUse();
     this.#lowestBytes = bytes;
+    if (share < tightShare) this.#tightSamples = 0;
   }
 }

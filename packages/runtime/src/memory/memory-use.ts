@@ -1,6 +1,7 @@
 /** Measures JavaScript's memory against the size of the machine, the container and V8's heap. */
 import { totalmem } from 'node:os';
 import { getHeapStatistics } from 'node:v8';
+import { getEnvironmentData, setEnvironmentData } from 'node:worker_threads';
 
 export interface MemoryUse {
   readonly bytes: number;
@@ -15,7 +16,24 @@ export interface MemoryUse {
 export function memoryUse(): MemoryUse {
   const { used_heap_size: heap, heap_size_limit: heapMax, external_memory } = getHeapStatistics();
   const bytes = heap + external_memory;
-  return { bytes, share: Math.max(heap / heapMax, bytes / machineBytes()) };
+  // A thread may exceed its part of the machine while the others leave theirs unused.
+  const counted = parts === 1 ? bytes : Math.min(bytes, updateTotal(bytes) / parts);
+  return { bytes, share: Math.max(heap / heapMax, counted / machineBytes()) };
+}
+
+const totalKey = 'godwit.memoryUseKib';
+/** The sum of the latest measurements of all threads that divide the memory, in KiB. */
+const totalKib =
+  (getEnvironmentData(totalKey) as Int32Array | undefined) ??
+  new Int32Array(new SharedArrayBuffer(4));
+setEnvironmentData(totalKey, totalKib);
+let ownKib = 0;
+
+/** Replaces this thread's measurement in the sum of all threads. @returns the sum, in bytes */
+function updateTotal(bytes: number): number {
+  const change = Math.ceil(bytes / 1024) - ownKib;
+  ownKib += change;
+  return (Atomics.add(totalKib, 0, change) + change) * 1024;
 }
 
 let machine = 0;
