@@ -131,10 +131,13 @@ export class ReaderPort implements FlowPort {
   }
 
   async collect({ seconds, ...wanted }: BatchBounds): Promise<TimedBatch[]> {
+    // Threads can take most of a small budget, and a batch has only the rest.
+    const { fixedBytes, budgetBytes } = this.#parts.broker.memory;
+    const restFraction = Math.max(1 / 4, 1 - fixedBytes / budgetBytes);
     const bounds = {
       seconds,
       messagesMax: affordable(wanted.messagesMax, recordBytes),
-      bytesMax: affordable(wanted.bytesMax, batchCopies),
+      bytesMax: affordable(wanted.bytesMax, batchCopies / restFraction),
     };
     const { reader, clock } = this.#parts;
     const { signal } = this.#reads;
