@@ -184,7 +184,7 @@ function memoryHolders(
   const slabs = new SlabPool(slabPoolBytesMax);
   const outbound = new OutboundBudget(
     limits.outboundBytesMax,
-    Math.min(limits.totalOutboundBytesMax, memory.poolBytes / 4),
+    Math.min(limits.totalOutboundBytesMax, memory.basePoolBytes / 4),
     () => metrics.connectionsOpen,
   );
   const connectBytesMax = memory.bufferBytesMax / packetCopies;

@@ -78,6 +78,15 @@ async function retainPictures({ connect, pictures }: Target): Promise<void> {
 
 const clip = Buffer.alloc(5_000_000, 1);
 
+/** Retains pictures of 20 to 220 kB, four times under each topic, which leaves gaps in memory. */
+async function replacePictures({ connect, pictures }: Target): Promise<void> {
+  const camera = await connect();
+  await pour(pictures * 2, n => {
+    const payload = clip.subarray(0, 20_000 + ((n * 7919) % 200_000));
+    return camera.publishAsync(`events/${n % (pictures / 2)}`, payload, { qos: 1, retain: true });
+  });
+}
+
 /** How many of these payloads exceed the container. */
 function countOf({ pictures }: Target, payload: Buffer): number {
   return Math.ceil((pictures * picture.length) / payload.length);
@@ -140,6 +149,24 @@ export const holders: readonly Holder[] = [
     isStored: true,
     shownAs: 'retained',
     fill: retainPictures,
+  },
+  {
+    name: 'queues beside retained messages that change their size',
+    isStored: false,
+    isSlow: true,
+    shownAs: 'retained',
+    async fill(target) {
+      await retainPictures(target);
+      await toDisplays(one => one.endAsync())(target);
+      await replacePictures(target);
+    },
+  },
+  {
+    name: 'stored retained messages that change their size',
+    isStored: true,
+    isSlow: true,
+    shownAs: 'retained',
+    fill: replacePictures,
   },
   {
     name: 'abandoned sessions',

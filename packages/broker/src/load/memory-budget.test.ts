@@ -36,12 +36,12 @@ test('a full retained store takes small messages, and large ones after a removal
     return arrivedAt(client);
   };
   const { metrics } = bench.broker;
-  for (let n = 10; metrics.memoryRefusedRetained === 0 && n < 99; n += 1)
+  for (let n = 100; metrics.memoryRefusedRetained === 0 && n < 199; n += 1)
     await retain(`${n}`, picture);
   const full = metrics.retainedMessages;
   await retain('small', 'on');
-  await retain('10', '');
-  await retain('99', picture);
+  await retain('100', '');
+  await retain('199', picture);
   assert.deepEqual([metrics.memoryRefusedRetained, metrics.retainedMessages], [1, full + 1]);
 });
 
@@ -167,7 +167,7 @@ test('the route cache shrinks before any holder is refused, and grows again', as
     return broker.metrics.routeCacheBytes;
   };
   const retain = (text: string): Promise<unknown> => {
-    for (let n = 0; n < 100; n += 1) broker.publish(`p/${n}`, text, { retain: true });
+    for (let n = 0; n < 150; n += 1) broker.publish(`p/${n}`, text, { retain: true });
     return clock.advance(2000);
   };
   const before = cachedAfterUse();
@@ -187,6 +187,41 @@ test('the brokers of one group share a pool until one of them closes', async () 
   await Promise.all([first.broker.close(), first.clock.advance(10_000)]);
   second.broker.publish('t', picture, { retain: true });
   assert.equal(second.broker.metrics.retainedMessages, 1);
+});
+
+test('the pool grows by a third of each large payload, until that is released', async () => {
+  const bench = testBroker({ limits, engine: undefined });
+  const { broker } = bench;
+  const { poolBytes } = broker.memory;
+  const growthAfter = (topic: string, size: number): number => {
+    broker.publish(topic, 'x'.repeat(size), { qos: 1, retain: topic === 'retained' });
+    return broker.memory.poolBytes - poolBytes;
+  };
+  assert.deepEqual(
+    [90_000, 30_000, 3000, 60_000, 0].map(size => growthAfter('retained', size)),
+    [30_000, 10_000, 0, 20_000, 0],
+  );
+  for (const clientId of ['a', 'b']) {
+    const client = await bench.connected({ clientId, properties: { sessionExpiryInterval: 9 } });
+    await subscribe(client, 'queued', { qos: 1 });
+  }
+  assert.deepEqual([growthAfter('queued', 3000), growthAfter('queued', 90_000)], [0, 30_000]);
+  for (const clientId of ['a', 'b']) await bench.connected({ clientId, cleanStart: true });
+  assert.equal(broker.memory.poolBytes, poolBytes);
+});
+
+test('a large packet comes in as soon as the previous one has been sent', async () => {
+  const bench = testBroker({ limits, engine: undefined });
+  const [camera, screen] = [await bench.connected(), await bench.connected()];
+  const film = picture.repeat(27);
+  await subscribe(screen, 't', { qos: 0 });
+  screen.stream.pause();
+  bench.broker.publish('t', film);
+  await bench.clock.advance(2000);
+  screen.stream.resume();
+  assert.equal((await arrivedAt(screen)).length, 1);
+  camera.send(encodePacket(publishOf('t', film), 5)!.subarray(0, 10));
+  await camera.expectNothing();
 });
 
 test('reserved memory makes the pool smaller', () => {
@@ -232,7 +267,7 @@ test('a stored queue without memory keeps its oldest message, even under drop-ol
   const world = await durableWorld({ limits, queueFullPolicy: 'drop-oldest' }, true);
   (await world.lasting({}, 't')).send({ type: PacketType.disconnect, reasonCode: 0 });
   await fill(world);
-  for (let n = 0; n < 15_000; n += 1) {
+  for (let n = 0; n < 20_000; n += 1) {
     world.broker.publish('t', `${n}`, { qos: 1 });
     if (n % 1000 === 0) await world.settle();
   }

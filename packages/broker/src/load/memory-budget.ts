@@ -5,6 +5,7 @@
  */
 
 import { bufferFraction, Garbage, heapBytesMax, machineBytes } from '@godwit/runtime/memory';
+import { sharedPayloadBytes } from '../message/shared-block.ts';
 import type { Metrics } from '../metrics/metrics.ts';
 import { Unwritten } from './unwritten.ts';
 
@@ -27,12 +28,19 @@ export interface MemoryReport {
   readonly budgetBytes: number;
   /** The part of the budget for code, threads and password checks. */
   readonly fixedBytes: number;
-  /** The part of the budget that the holders share. */
+  /** The part of the budget that the holders share. It grows while they keep large payloads. */
   readonly poolBytes: number;
   /** The size of the caches, which shrink as the holders grow. */
   readonly cacheBytes: number;
   /** The estimated bytes of each holder. */
   readonly holders: Readonly<Record<AskingHolder | BufferHolder | 'unwritten', number>>;
+}
+
+/** The fields of a message that the budget reads and updates. */
+interface HeldMessage {
+  readonly size: number;
+  readonly payloadSize: number;
+  deliveries: number;
 }
 
 /** Memory of a thread without clients: code, the young generation and fixed buffers. */
@@ -45,6 +53,11 @@ const sessionBytes = 1500;
 const socketBytes = 1000;
 const tlsBytes = 26_000;
 const webSocketBytes = 4000;
+/**
+ * The pool grows by this fraction of each large payload. Such a payload is one block outside the
+ * heap, so it needs little room for garbage. With more, a full pool would trip the overload guard.
+ */
+const payloadFraction = 1 / 3;
 /** One kind of data, such as all queues, may grow to this many times the memory that is still free. */
 const timesFree = 4;
 /** Replaces `timesFree` for a client that uses little memory, so that such a client is refused last. */
@@ -97,6 +110,8 @@ export class MemoryBudget {
   readonly unwritten: Unwritten;
   readonly garbage: Garbage;
   #queues = 0;
+  /** Bytes of the large payloads in queues and retained messages. */
+  #payloadBytes = 0;
   /** The queues may grow to this size without a look at the other holders. */
   #queuesFreeUpTo = 0;
   readonly #buffers: [holder: BufferHolder, bytes: () => number][] = [];
@@ -123,14 +138,24 @@ export class MemoryBudget {
     groups.set(groupKey, this.#group);
   }
 
-  /** The other half of the memory above the fixed part is for garbage and gaps between allocations. */
+  /** The memory that the holders share now. */
   get poolBytes(): number {
+    let payloadBytes = 0;
+    for (const one of this.#group) payloadBytes += one.#payloadBytes;
+    return this.basePoolBytes + Math.floor(payloadBytes * payloadFraction);
+  }
+
+  /**
+   * The pool without large payloads: half of the memory above the fixed part. The other half is for
+   * garbage and gaps between allocations.
+   */
+  get basePoolBytes(): number {
     return Math.floor(Math.max(this.bytes / 8, (this.bytes - this.#fixedBytes) / 2));
   }
 
   /** The largest packet that a broker with little else in its pool can take. */
   get packetBytesMax(): number {
-    return Math.floor(this.poolBytes / (packetCopies + 1));
+    return Math.floor(this.basePoolBytes / (packetCopies + 1));
   }
 
   /** The brokers of a group each report an equal part of the budget, so that their reports add up. */
@@ -218,6 +243,17 @@ export class MemoryBudget {
    * @param isSmall the client that asks holds little, so it may use the reserve
    */
   admits(holder: AskingHolder, bytes: number, isSmall: boolean): boolean {
+    if (this.#fits(holder, bytes, isSmall)) return true;
+    if (holder === 'incoming') {
+      // This refusal costs a connection, and the buffers may have drained since their sample.
+      for (const one of this.#group) one.sample();
+      if (this.#fits(holder, bytes, isSmall)) return true;
+    }
+    this.countRefusal(holder);
+    return false;
+  }
+
+  #fits(holder: AskingHolder, bytes: number, isSmall: boolean): boolean {
     const { poolBytes } = this;
     const free = this.#freeBytes - bytes;
     this.#queuesFreeUpTo = this.#queues + (free - poolBytes / 2) / this.#group.length;
@@ -236,28 +272,33 @@ export class MemoryBudget {
     const allowed = isSmall
       ? Math.max(timesFreeIfSmall * (free + buffers), assured + poolBytes / 32)
       : Math.max(timesFree * free, assured);
-    const fits = size <= allowed && (isSmall || !isInHeap || inHeap <= this.#heapBytesMax);
-    if (!fits) this.countRefusal(holder);
-    return fits;
+    return size <= allowed && (isSmall || !isInHeap || inHeap <= this.#heapBytesMax);
   }
 
   /** A new connection may be a reader that frees memory, so only other connections keep it out. */
   admitsConnection(): boolean {
     let bytes = 0;
     for (const one of this.#group) bytes += one.connections;
-    return bytes < this.poolBytes || this.admits('sessions', 0, true);
+    return bytes < this.basePoolBytes || this.admits('sessions', 0, true);
   }
 
   /** Counts a message that a session has queued or in flight. A shared message counts once. */
-  hold(message: { readonly size: number; deliveries: number }): void {
+  hold(message: HeldMessage): void {
+    if (message.deliveries === 0) this.countPayload(message.payloadSize, 1);
     this.#queues += deliveryBytes + (message.deliveries === 0 ? messageBytes + message.size : 0);
     message.deliveries += 1;
   }
 
   /** Reverses {@link hold}. */
-  release(message: { readonly size: number; deliveries: number }): void {
+  release(message: HeldMessage): void {
     message.deliveries -= 1;
+    if (message.deliveries === 0) this.countPayload(message.payloadSize, -1);
     this.#queues -= deliveryBytes + (message.deliveries === 0 ? messageBytes + message.size : 0);
+  }
+
+  /** Adjusts the pool for a payload that a holder now keeps (1), or has released (-1). */
+  countPayload(bytes: number, change: 1 | -1): void {
+    if (bytes >= sharedPayloadBytes) this.#payloadBytes += change * bytes;
   }
 
   /** The brokers of a group reserve for the same threads, so the largest amount counts. */

@@ -71,9 +71,9 @@ export class LargeMessages {
     return this.#waiting.size > 0 && this.#waiting.has(sender);
   }
 
-  /** Unsent data may fill half the pool. A message leaves room behind it, for smaller ones. */
+  /** Unsent data may fill half the base pool. A message leaves room behind it, for smaller ones. */
   #fits(size: number, otherBytes: number): boolean {
-    const bytesMax = this.#memory.poolBytes / 2;
+    const bytesMax = this.#memory.basePoolBytes / 2;
     const needed = Math.min(packetCopies * size, bytesMax / 2);
     return this.#outbound.total + otherBytes + needed <= bytesMax;
   }

@@ -122,6 +122,8 @@ export class Retained {
 
   /** Takes over a stored message. It counts against its publisher's quota, but may exceed it. */
   restore(message: Message): void {
+    // The buffer that the message was read from is garbage now.
+    this.#memory.allocated(message.size);
     this.#put(message, 0, this.restoresAll ? null : uncounted);
   }
 
@@ -165,6 +167,7 @@ export class Retained {
       const kept = message.kept();
       kept.retainedAtSeconds = atSeconds;
       this.#large.set(node, kept);
+      this.#memory.countPayload(kept.payloadSize, 1);
       if (before === small) nodes.table.strip(node);
     }
     nodes.hold(node, size < largeBytes ? small : large);
@@ -326,7 +329,7 @@ export class Retained {
     return held === small ? this.#records.size(node) : this.#large.get(node)!.size;
   }
 
-  /** Subtracts a node's message from the metrics and from its account. */
+  /** Subtracts a node's message from the metrics, its account and the memory budget. */
   #discount(node: number): void {
     const size = this.#sizeAt(node);
     const isSmall = this.#nodes.held(node) === small;
@@ -334,6 +337,7 @@ export class Retained {
     this.#metrics.retainedMessages -= 1;
     this.#metrics.retainedBytes -= size;
     this.accounts.add(account, -1, -size);
+    if (!isSmall) this.#memory.countPayload(this.#large.get(node)!.payloadSize, -1);
   }
 
   #remove(node: number): void {
