@@ -297,6 +297,32 @@ test('retained messages have one home each and are found from all, over many pag
   }
 });
 
+test('subscribers share one copy of a large retained message from another home', async () => {
+  const world = await meshWorld(['a', 'b']);
+  const topic = world.keyOn('a', 'r/');
+  const text = 'x'.repeat(200_000);
+  world.brokers.get('a')!.publish(topic, text, { retain: true });
+  const clients = [];
+  for (const n of numbers(4)) clients.push(await world.connected(world.keyOn('b', `sub-${n}`)));
+  for (const client of clients) {
+    client.stream.pause();
+    client.send({
+      type: PacketType.subscribe,
+      packetId: 1,
+      subscriptions: [
+        { filter: 'r/#', qos: 0, noLocal: false, retainAsPublished: false, retainHandling: 0 },
+      ],
+    });
+  }
+  await world.clock.advance(1000);
+  assert.equal(Math.floor(world.brokers.get('b')!.memory.holders.outgoing / text.length), 1);
+  for (const client of clients) {
+    client.stream.resume();
+    await client.expect({ type: PacketType.suback });
+    assert.deepEqual(await textsAt(client), [text]);
+  }
+});
+
 test('a retained message of a dead home is acknowledged and found once that home is back', async () => {
   const { world, publisher, subscriber } = await pair();
   const [near, far] = ['a', 'c'].map(home => world.keyOn(home, 'r/'));

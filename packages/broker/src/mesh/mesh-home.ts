@@ -12,6 +12,7 @@ import { ShareMover } from './moves/share-mover.ts';
 import { ShareTransit, type TransitHandlers } from './moves/share-transit.ts';
 import { WillTransfer } from './moves/will-transfer.ts';
 import { type MeshContext, meshSettings } from './peers/mesh-context.ts';
+import { PageTurns } from './peers/page-turns.ts';
 import { PeerTable } from './peers/peer-table.ts';
 import { Requests } from './peers/requests.ts';
 import { RetainedPages } from './search/retained-pages.ts';
@@ -36,6 +37,8 @@ const newHomeRecord = 'new';
 
 export class MeshHome implements Mesh {
   readonly self: string;
+  /** Paces the pages of streams for other homes. */
+  readonly streamPages: PageTurns;
   readonly #table: PeerTable;
   readonly #requests: Requests;
   readonly #barriers: Barriers;
@@ -77,6 +80,7 @@ export class MeshHome implements Mesh {
       onKept: handlers.onKept,
     });
     this.self = options.self;
+    this.streamPages = new PageTurns(table);
     this.#table = table;
     this.#requests = requests;
     this.#barriers = barriers;

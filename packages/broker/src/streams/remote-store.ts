@@ -1,5 +1,6 @@
 /** Carries the calls of a {@link StorePort} between the homes of a mesh. */
 import type { MeshHome } from '../mesh/mesh-home.ts';
+import type { PageTurns } from '../mesh/peers/page-turns.ts';
 import { readParcel, writeParcel } from '../mesh/wire/frames.ts';
 import type { Mesh } from '../shares/mesh-types.ts';
 import type { Located, Offer, StorePort, StreamPage } from './store-port.ts';
@@ -52,7 +53,7 @@ export function serveStore(mesh: MeshHome, portFor: (home: string) => StorePort)
       case 'latest':
         return writeParcel(await port.latest(call[1], call[2]));
       case 'read':
-        return pageParcel(await port.read(call[1], call[2]));
+        return await pacedPage(mesh.streamPages, from, () => port.read(call[1], call[2]));
       case 'report':
         await port.report(call[1]);
         return writeParcel(null);
@@ -67,6 +68,19 @@ export function serveStore(mesh: MeshHome, portFor: (home: string) => StorePort)
       }
     }
   });
+}
+
+/** Reads a page for a home. A large page that finds no room is dropped, and read again in its turn. */
+function pacedPage(
+  turns: PageTurns,
+  home: string,
+  read: () => Promise<StreamPage | null>,
+): Promise<Uint8Array> {
+  return read().then(page =>
+    page === null || turns.takes(home, page.bytes.length)
+      ? pageParcel(page)
+      : turns.run(home, async isLate => pageParcel(isLate ? null : await read())),
+  );
 }
 
 function pageParcel(page: StreamPage | null): Uint8Array {

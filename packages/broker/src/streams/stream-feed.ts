@@ -324,6 +324,9 @@ export class StreamFeed implements Feed {
     const fetch = {};
     this.#fetch = fetch;
     void this.#host.pages.fetch(this.name, this.position).then(shared => {
+      const { receiver: session } = this.subscription;
+      // A page that the reader no longer wants leaves garbage too.
+      session.context.memory.allocated(shared?.bytes ?? 0);
       if (this.#fetch !== fetch) return;
       this.#fetch = null;
       this.#page = shared;
@@ -335,9 +338,7 @@ export class StreamFeed implements Feed {
         this.#fromMs = 0;
         this.#skipped += skipped;
       }
-      const { receiver: session } = this.subscription;
       session.pump();
-      session.context.memory.allocated(shared?.bytes ?? 0);
     });
   }
 

@@ -3,6 +3,7 @@
 import { parseTopicFilter } from '@godwit/protocol';
 import { Serializer } from '@godwit/runtime';
 import type { Message } from '../../message/message.ts';
+import { PageTurns } from '../peers/page-turns.ts';
 import type { PeerTable } from '../peers/peer-table.ts';
 import { noBytes, type Requests } from '../peers/requests.ts';
 import type { Barriers } from '../traffic/barriers.ts';
@@ -38,10 +39,13 @@ export class RetainedPages {
     this.#requests = requests;
     // A peer may still hold a cursor of this home's previous run.
     this.#lastCursor = table.context.clock.wallMs() * 1000;
+    const turns = new PageTurns(table);
     requests.serve('$retained', async (body, from) => {
       await barriers.catchingUp;
       const [[filter, cursor]] = readParcel<[string, number]>(body);
-      return await this.#inTurn(() => this.#page(from, filter, cursor));
+      return await turns.run(from, isLate =>
+        this.#inTurn(() => this.#page(from, filter, cursor, isLate ? 0 : pageBytes)),
+      );
     });
     requests.serve('$retained-end', body => {
       this.#close(readParcel<number>(body)[0]);
@@ -86,7 +90,7 @@ export class RetainedPages {
     });
   }
 
-  #page(from: string, filter: string, cursor: number): Uint8Array {
+  #page(from: string, filter: string, cursor: number, bytesMax: number): Uint8Array {
     const { retained, clock } = this.#table.context;
     demand(parseTopicFilter(filter)?.share === null, 'filter');
     const key = `${from}/${filter}`;
@@ -96,7 +100,7 @@ export class RetainedPages {
     const walk = open?.walk ?? retained.match(filter, clock);
     const entries: Uint8Array[] = [];
     const lastStep = this.#steps + pageSteps;
-    for (let bytes = 0; this.#steps < lastStep && bytes < pageBytes; ) {
+    for (let bytes = 0; this.#steps < lastStep && bytes < bytesMax; ) {
       const { done, value: message } = walk.next();
       if (done) return writeParcel(0, entries);
       this.#steps += message === null ? missSteps : 1;

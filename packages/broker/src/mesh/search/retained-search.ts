@@ -3,6 +3,7 @@
  * message that the subscriber has got meanwhile, so such live messages override the pages.
  */
 import { FilterTree } from '@godwit/protocol';
+import { smallBytes } from '../../load/memory-budget.ts';
 import type { Message } from '../../message/message.ts';
 import type { RemoteWalk, WalkStep } from '../../routing/other-homes.ts';
 import { homeOf } from '../../shares/share-map.ts';
@@ -19,6 +20,8 @@ const topicBytes = 100;
 /** Upper bounds on the memory for remembered topics: in one search, and in all. */
 const searchBytesMax = 32 * 1024 * 1024;
 const totalBytesMax = 128 * 1024 * 1024;
+/** Two fetches of a message may differ this much in its expiry, which depends on two clocks. */
+const driftMsMax = 100;
 
 /** The open searches of a home. */
 export class RetainedSearches {
@@ -47,12 +50,36 @@ export class RetainedSearches {
     if (searches.size === 0) this.#open.delete(filter);
   }
 
+  /** A lasting copy of a fetched large message. Searches that find the same message share one. */
+  shared(message: Message): Message {
+    const found: Set<Search>[] = [];
+    this.#open.match(message.topic, found);
+    for (const searches of found) {
+      for (const search of searches) {
+        const held = search.largeOf(message.topic);
+        if (held !== undefined && isSame(held, message)) return held;
+      }
+    }
+    return message.copy();
+  }
+
   /** Notes a message with the RETAIN flag that this home's subscribers get. */
   onLive(message: Message): void {
     const found: Set<Search>[] = [];
     this.#open.match(message.topic, found);
     for (const searches of found) for (const search of searches) search.onLive(message);
   }
+}
+
+function isSame(a: Message, b: Message): boolean {
+  const contentOf = ({ bytes, topicStart, payloadEnd }: Message): Uint8Array =>
+    bytes.subarray(topicStart, payloadEnd);
+  return (
+    a.qos === b.qos &&
+    a.publisher === b.publisher &&
+    Math.abs(a.expiresAtMs - b.expiresAtMs) <= driftMsMax &&
+    Buffer.compare(contentOf(a), contentOf(b)) === 0
+  );
 }
 
 /** One home that has not sent its last page. */
@@ -71,6 +98,8 @@ class Search implements RemoteWalk {
   #ownerChanges = -1;
   readonly #fetched = new Fifo<Message>();
   #fetchedBytes = 0;
+  /** The large messages in `#fetched`, in the same order. */
+  readonly #large: Message[] = [];
   #fetches = 0;
   /** By topic: a live message to send in place of the fetched one, or null to send none. */
   readonly #overrides = new Map<string, Message | null>();
@@ -108,7 +137,8 @@ class Search implements RemoteWalk {
     this.#fetchedBytes -= size;
     const override = this.#overrides.get(topic);
     // A copy, because a queued message must not keep its whole page alive.
-    this.#last = override === undefined ? fetched.copy() : override;
+    const own = size > smallBytes ? this.#large.shift()! : fetched.copy();
+    this.#last = override === undefined ? own : override;
     // The search may have to start again, and must not send the topic twice then.
     if (override !== undefined || this.#reserve(topicBytes + topic.length, 0.5))
       this.#overrides.set(topic, null);
@@ -119,6 +149,11 @@ class Search implements RemoteWalk {
     const last = this.#last;
     const nowMs = this.#all.table.context.clock.wallMs();
     return last === null || last.payloadSize === 0 || last.isExpired(nowMs) ? null : last;
+  }
+
+  /** The large message of a topic, if this search holds one. */
+  largeOf(topic: string): Message | undefined {
+    return this.#last?.topic === topic ? this.#last : this.#large.find(one => one.topic === topic);
   }
 
   *pastTopics(): Iterable<string> {
@@ -189,7 +224,9 @@ class Search implements RemoteWalk {
     if (sources.get(home) !== source) pages.abandon(home, source.cursor);
     else if (page !== null) {
       if (page.cursor === 0) sources.delete(home);
-      for (const message of page.messages) {
+      for (const found of page.messages) {
+        const message = found.size > smallBytes ? this.#all.shared(found) : found;
+        if (message !== found) this.#large.push(message);
         this.#fetched.push(message);
         this.#fetchedBytes += message.size;
       }

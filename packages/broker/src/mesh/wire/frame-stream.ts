@@ -93,10 +93,16 @@ export class FrameStream {
     return this.#stream.bufferedBytes > this.#unsentBytesMax;
   }
 
+  /** So much is unsent that large data should wait if it can. */
+  get isBacklogged(): boolean {
+    return this.#stream.bufferedBytes + this.#filled - this.#sent > this.#unsentBytesMax / 8;
+  }
+
   send(kind: Kind, head: unknown, blocks?: readonly Uint8Array[]): void {
-    const parcel = writeParcel(head, blocks);
-    const at = this.#frame(kind, parcel.length);
-    this.#block.set(parcel, at);
+    writeParcel(head, blocks, size => {
+      const at = this.#frame(kind, size);
+      return this.#block.subarray(at, at + size);
+    });
   }
 
   sendRun({ withProperties, bytes, start, end }: PublishRun): void {
@@ -220,7 +226,9 @@ export class FrameStream {
     const taken = Math.min(bytes.length, this.#partialSize() - this.#partialBytes);
     const length = this.#partialBytes + taken;
     if (length > this.#partial.length) {
-      const grown = Buffer.allocUnsafe(2 * length);
+      // Large steps leave little garbage, and an announced size alone still allocates nothing.
+      const size = length > blockBytes ? Math.min(this.#partialSize(), 64 * length) : 2 * length;
+      const grown = Buffer.allocUnsafe(size);
       grown.set(this.#partial.subarray(0, this.#partialBytes));
       this.#partial = grown;
     }

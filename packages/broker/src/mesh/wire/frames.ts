@@ -149,9 +149,13 @@ export function packetOf(message: Message): Uint8Array {
   return packet;
 }
 
-export function writeParcel(head: unknown, blocks: readonly Uint8Array[] = []): Uint8Array {
+export function writeParcel(
+  head: unknown,
+  blocks: readonly Uint8Array[] = [],
+  allocate: (size: number) => Uint8Array = Buffer.allocUnsafe,
+): Uint8Array {
   const parts = [Buffer.from(JSON.stringify(head)), ...blocks];
-  const parcel = Buffer.allocUnsafe(parts.reduce((sum, part) => sum + 4 + part.length, 0));
+  const parcel = allocate(parts.reduce((sum, part) => sum + 4 + part.length, 0));
   let at = 0;
   for (const part of parts) {
     parcel.set(part, writeUint32(parcel, at, part.length));
