@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
-import { filters, topics } from './arbitraries.test.ts';
 import { FilterTree } from './filter-tree.ts';
+import { filters, topics } from './testing/arbitraries.ts';
 import { topicMatchesFilter } from './topic-filter.ts';
 
 function matches<T extends NonNullable<unknown>>(tree: FilterTree<T>, topic: string): T[] {
