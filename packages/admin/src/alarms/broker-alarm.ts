@@ -176,7 +176,7 @@ const kinds: { readonly [Code in BrokerAlarmCode]: AlarmKind<Code> } = {
     name: 'memory',
     severity: 'warning',
     message: ({ holders, count }) =>
-      `the memory budget (limits.memoryBudgetBytes) has no room for ${holders.join(', ')}; ${count} refused in the last minute`,
+      `the memory budget (limits.memoryBudgetBytes) has no room for these holders: ${holders.join(', ')}; ${count} refused in the last minute`,
     nextStep: nextSteps.memory,
   },
   'queue-blocked': {

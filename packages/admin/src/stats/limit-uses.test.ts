@@ -1,6 +1,8 @@
 import { deepEqual, equal } from 'node:assert/strict';
 import { test } from 'node:test';
+import { Broker } from '@godwit/broker';
 import { type Packet, PacketType, type QoS } from '@godwit/protocol';
+import { Fixture } from '@godwit/testkit/fixture';
 import { adminBench } from '../testing/admin-bench.ts';
 import { limitUses } from './limit-uses.ts';
 
@@ -32,4 +34,13 @@ test('a protocol error is a hit only of the limit that caused it', async t => {
   deepEqual(await hitsAfter(publish('a', 1, 2)), [1, 1, 1, 0, 0]);
   deepEqual(await hitsAfter(publish('a', 1, 0, 3)), [1, 1, 1, 1, 0]);
   equal(broker.metrics.protocolErrors, 5);
+});
+
+test('a refusal for memory is a hit only of the budget', async t => {
+  const broker = new Fixture(t).own(new Broker({ limits: { memoryBudgetBytes: 2 ** 26 } }));
+  for (let n = 0; broker.metrics.retainedRefused === 0; n += 1)
+    broker.publish(`a/${n}`, new Uint8Array(100_000), { retain: true });
+  const useOf = await limitUses({ broker, engineStats: () => ({}) });
+  const hits = ['memoryBudgetBytes', 'retainedBytesMax'].map(name => useOf(`limits.${name}`).hits);
+  deepEqual(hits, [1, 0]);
 });

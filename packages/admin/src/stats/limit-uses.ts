@@ -2,7 +2,7 @@
 
 import type { Metrics, Totals } from '@godwit/broker';
 import type { AdminSystem } from '../admin-system.ts';
-import { memoryRefusals } from './memory-refusals.ts';
+import { countWithoutMemory, memoryRefusals } from './memory-refusals.ts';
 
 export interface LimitUse {
   /** Current usage; null for limits per connection, session or packet. */
@@ -77,9 +77,9 @@ const countedBy: Readonly<Record<string, keyof Metrics>> = {
 };
 
 function hitsOf(metrics: Metrics, counter: keyof Metrics): number {
-  const count = metrics[counter];
+  const count = countWithoutMemory(metrics, counter);
   // A full storage refuses sessions too, and that is no hit of a limit on sessions.
-  if (counter === 'sessionsRefused') return count - metrics.sessionsRefusedStorageFull;
+  if (counter === 'sessionsRefused') return Math.max(0, count - metrics.sessionsRefusedStorageFull);
   // Above a rate limit, `publishRatePolicy` decides between a pause and a refusal.
   return counter === 'publishersPausedRate' ? count + metrics.publishesRefusedRate : count;
 }

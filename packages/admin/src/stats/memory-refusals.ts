@@ -18,6 +18,14 @@ export function memoryRefusals(metrics: Metrics): number {
   return refusals.reduce((sum, [, counter]) => sum + metrics[counter], 0);
 }
 
+/** The value of a limit's counter without the refusals for memory. */
+export function countWithoutMemory(metrics: Metrics, name: keyof Metrics): number {
+  let count = metrics[name];
+  for (const [, counter, ...others] of refusals)
+    if (others.includes(name)) count -= metrics[counter];
+  return Math.max(0, count);
+}
+
 /** Removes the refusals for memory from `hits`, so that no limit is blamed for them. */
 export function takeMemoryAlarms(hits: Map<string, number>): Alarm[] {
   const holders: string[] = [];

@@ -5,7 +5,7 @@ import type { FrequentLog } from './frequent-log.ts';
 
 const queueTexts = {
   'nearly-full': "a session's queue is 80 % full",
-  full: "a session's queue is full; messages are dropped or refused (delivery.queueFullPolicy)",
+  full: `a session's queue is full; messages are dropped or refused (delivery.queueFullPolicy); "godwit ctl limits" names the limit`,
 } as const;
 
 const memoryText =
