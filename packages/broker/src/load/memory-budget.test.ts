@@ -3,6 +3,7 @@ import { test } from 'node:test';
 import { encodePacket, PacketType, ReasonCode } from '@godwit/protocol';
 import { resolveLimits } from '../settings/limits.ts';
 import { durableWorld } from '../testing/durable-world.ts';
+import { meshWorld } from '../testing/mesh-world.ts';
 import {
   arrivedAt,
   publishOf,
@@ -274,4 +275,17 @@ test('a stored queue without memory keeps its oldest message, even under drop-ol
   assert(world.broker.metrics.memoryRefusedStoredQueues > 0);
   const first = await (await world.lasting()).next();
   assert.equal(first?.type === PacketType.publish && textOf(first), '0');
+});
+
+test('a search for retained messages counts until the other home has answered', async () => {
+  const world = await meshWorld(['a', 'b']);
+  const client = await world.connected(world.keyOn('a', 'app'));
+  const counted = () => world.brokers.get('a')!.memory.holders.subscriptions;
+  world.crash('b');
+  await world.clock.advance(60_000);
+  await subscribe(client, '#');
+  const whileOpen = counted();
+  await world.heal();
+  await world.clock.advance(5000);
+  assert(counted() > 0 && whileOpen - counted() >= 1000, `${whileOpen}, then ${counted()}`);
 });

@@ -15,6 +15,8 @@ import { pageBytes, type RetainedPages } from './retained-pages.ts';
 
 /** Homes that one search asks at a time. */
 const fetchesMax = 8;
+/** Memory of an open search. It stays open for as long as its subscriber is away. */
+const openSearchBytes = 1200;
 /** Memory of a remembered topic, beside its text. */
 const topicBytes = 100;
 /** Upper bounds on the memory for remembered topics: in one search, and in all. */
@@ -41,12 +43,14 @@ export class RetainedSearches {
   open(filter: string, onProgress: () => void): RemoteWalk {
     const search = new Search(this, filter, onProgress);
     this.#open.set(filter, (this.#open.get(filter) ?? new Set<Search>()).add(search));
+    this.table.context.memory.subscriptions += openSearchBytes;
     return search;
   }
 
   close(filter: string, search: RemoteWalk): void {
     const searches = this.#open.get(filter)!;
     searches.delete(search as Search);
+    this.table.context.memory.subscriptions -= openSearchBytes;
     if (searches.size === 0) this.#open.delete(filter);
   }
 
@@ -163,6 +167,8 @@ class Search implements RemoteWalk {
   return(): void {
     if (this.#isClosed) return;
     this.#isClosed = true;
+    // An open request keeps this search in memory until its answer comes.
+    this.#last = null;
     this.#abandon();
     this.#all.rememberedBytes -= this.#rememberedBytes;
     this.#all.close(this.#filter, this);
