@@ -10,6 +10,7 @@ import type { AcceptLog } from '@godwit/storage';
 import { EntryView, EntryWriter, packetIdMax, type TargetInit } from '../format/entry-format.ts';
 import type { MemoryBudget } from '../load/memory-budget.ts';
 import type { Message } from '../message/message.ts';
+import { releaseSoon } from '../message/release-soon.ts';
 import type { Latencies } from '../metrics/latencies.ts';
 import type { SteadyClock } from '../time/steady-clock.ts';
 import type { DurableSession } from './durable-session.ts';
@@ -169,6 +170,7 @@ export class Acceptor {
     const hop = publisher?.isHome || packetId > packetIdMax ? packetId : 0;
     const id = hop === 0 ? packetId : 0;
     const size = writer.write(message, targets, count, retained, inbound, id, willId, timeMs, hop);
+    releaseSoon(writer, size);
     const holders = count + (retained ? 1 : 0) + (willId === 0 ? 0 : 1);
     // If `acknowledge` follows, it ends the delay.
     const canWait = !this.#isAwaited && publisher === null && willId === 0;
@@ -265,6 +267,7 @@ export class Acceptor {
     this.#context.memory.unwritten.written(bytes.length);
     const view = this.#view;
     view.read(bytes);
+    releaseSoon(view, bytes.length);
     // Note the packet identifier before the entry is released: it may be the only record of it.
     if (view.hop !== 0) this.sessions.get(view.inbound)?.hopAccepted(view.hop, at);
     else if (view.inbound !== 0) {

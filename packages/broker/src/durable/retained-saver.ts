@@ -6,6 +6,7 @@ import type { AcceptLog, Table } from '@godwit/storage';
 import { brokerMark } from '../format/broker-mark.ts';
 import { EntryView, EntryWriter } from '../format/entry-format.ts';
 import type { Message } from '../message/message.ts';
+import { releaseSoon } from '../message/release-soon.ts';
 import type { Retained } from '../retained/retained.ts';
 
 export class RetainedSaver {
@@ -81,6 +82,7 @@ export class RetainedSaver {
   write(topic: string, message: Message | null, canWait = false): Promise<void> {
     if (message === null || message.payloadSize === 0) return this.#table.put(topic, null, canWait);
     const length = this.#writer.write(message, [], 0, true, 0, 0);
+    releaseSoon(this.#writer, length);
     return this.#table.put(topic, this.#writer.bytes.subarray(0, length), canWait);
   }
 

@@ -8,6 +8,7 @@ import { EntryView } from '../format/entry-format.ts';
 import type { OutboundProgress } from '../format/progress-mark.ts';
 import type { Message } from '../message/message.ts';
 import { publishHeader } from '../message/publish-header.ts';
+import { releaseSoon } from '../message/release-soon.ts';
 import { StoredDelivery } from '../session/delivery.ts';
 import { makeRoom, reportFullQueue } from '../session/full-queue.ts';
 import { OfferOutcome } from '../session/outcome.ts';
@@ -360,6 +361,7 @@ export class StoredQueue implements SessionQueue {
     const bytes = at === this.#readAt ? this.#readBytes! : this.#log.read(at);
     if (bytes instanceof Uint8Array) {
       view.read(bytes);
+      releaseSoon(view, bytes.length);
       return this.#isAdmitted(view);
     }
     this.#isReading = true;

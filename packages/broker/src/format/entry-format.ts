@@ -145,6 +145,11 @@ export class EntryWriter {
     return end;
   }
 
+  /** Lets go of the last entry. */
+  release(): void {
+    this.#reserve(0);
+  }
+
   #reserve(size: number): void {
     if (size > this.bytes.length) this.bytes = new Uint8Array(size);
     else if (this.bytes.length > scratchBytesKept && size <= scratchBytes) {
@@ -330,6 +335,13 @@ export class EntryView {
     this.#at = at + 4;
     this.#bytes = bytes;
     this.#hasMessage = false;
+  }
+
+  /** Lets go of the last entry. */
+  release(): void {
+    this.message.release();
+    this.#publish.release();
+    this.#bytes = this.message.bytes;
   }
 
   /** Moves to the next target. @returns false after the last one */

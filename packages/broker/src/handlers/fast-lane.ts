@@ -52,7 +52,7 @@ export class FastLane {
   #isRepeating = false;
   /** Receivers that need the packets one by one. */
   readonly #others: Subscription[];
-  readonly #reader: FrameReader;
+  #reader: FrameReader;
   readonly #view: PublishView;
   readonly #message: Message;
   /** Memory for the messages that receivers keep. */
@@ -113,6 +113,13 @@ export class FastLane {
     this.#isRepeating = false;
     this.#from = null;
     this.#route = null;
+  }
+
+  /** Lets go of the last message. */
+  release(): void {
+    this.#reader = new FrameReader(largeSlabBytes);
+    this.#view.release();
+    this.#message.release();
   }
 
   #forward(run: PublishRun, from: Connection, { subscriptions }: Route): void {

@@ -11,6 +11,7 @@ import { publishedMessage } from '../hooks/hook-arguments.ts';
 import { type Turns, Work } from '../load/turns.ts';
 import { encodeMessage } from '../message/encode-message.ts';
 import { Message } from '../message/message.ts';
+import { releaseSoon } from '../message/release-soon.ts';
 import type { DelayedMessages } from '../publishing/delayed-messages.ts';
 import type { LocalPublisher } from '../publishing/local-publisher.ts';
 import {
@@ -88,6 +89,7 @@ export class PublishHandler {
     if (skipped === null && this.#lane.repeat(connection)) return undefined;
     const view = this.#view;
     view.read(reader.bytes, reader.header, reader.bodyStart, reader.end, connection.version);
+    releaseSoon(this, reader.end - reader.start);
     const propertyBytes = view.propertiesEnd - view.propertiesStart;
     if (propertyBytes > propertyBytesFew) this.#context.turns.addProperties(propertyBytes);
     const route = this.#routes.of(connection, view);
@@ -114,6 +116,13 @@ export class PublishHandler {
     return this.#general(connection, view, target);
   }
 
+  /** Lets go of the last message. */
+  release(): void {
+    this.#view.release();
+    this.#live.release();
+    this.#lane.release();
+  }
+
   /** Whether a QoS 1 or 2 message may use the fast lane: it is new and cannot be refused. */
   #isNumberedPlain({ reader, session }: Connection, { qos, packetId }: PublishView): boolean {
     const { limits, queueFullPolicy, homes } = this.#context;
@@ -133,6 +142,7 @@ export class PublishHandler {
     this.#lane.flush();
     const view = this.#view;
     view.read(reader.bytes, reader.header, reader.bodyStart, reader.end, connection.version);
+    releaseSoon(this, reader.end - reader.start);
     const { qos, packetId } = view;
     metrics.publishesRefusedRate += 1;
     // No acknowledgement can carry a refusal here, so disconnect with 0x96.

@@ -253,6 +253,15 @@ export class Message implements PublishParts {
     this.#kept = null;
   }
 
+  /** Makes a reused message let go of its bytes and copies. */
+  release(): void {
+    this.forget();
+    this.frames?.reset();
+    this.#payload = null;
+    this.bytes = none;
+    topicless.bytes = none;
+  }
+
   /** The message's parts with an empty topic, for use with an alias. Valid until the next call. */
   withoutTopic(): PublishParts {
     topicless.bytes = this.bytes;

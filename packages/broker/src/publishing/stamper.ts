@@ -4,6 +4,7 @@ import { publishedMessage } from '../hooks/hook-arguments.ts';
 import type { ClientInfo } from '../hooks/hook-types.ts';
 import { encodeMessage, encodeUserProperties } from '../message/encode-message.ts';
 import { Message } from '../message/message.ts';
+import { releaseSoon } from '../message/release-soon.ts';
 import type { Sender, Step, StepSource } from '../routing/steps.ts';
 import { type StampRule, stampFields } from '../routing/topic-rules.ts';
 import type { SteadyClock } from '../time/steady-clock.ts';
@@ -59,6 +60,7 @@ class Stamper implements Step {
     const stamped = isWill ? new Message('live') : this.#stamped;
     const space = isWill ? undefined : this.#space;
     stamped.setWithProperties(withoutStamps(message), last.properties, space);
+    releaseSoon(this.#stamped, stamped.size);
     stamped.expiresAtMs = message.expiresAtMs;
     stamped.account = message.account;
     return stamped;

@@ -1,6 +1,7 @@
 /** The newer messages of a reader: the entries that it holds in the accept log, oldest first. */
 import type { AcceptLog } from '@godwit/storage';
 import { EntryView } from '../format/entry-format.ts';
+import { releaseSoon } from '../message/release-soon.ts';
 import { firstOf, newBatch, rowBytes } from './batch-format.ts';
 import type { ReadBatch } from './reader.ts';
 
@@ -88,6 +89,7 @@ export class HeldEntries {
       const found = this.#log.read(rows[i * width + 1]);
       const entry = found instanceof Uint8Array ? found : await found;
       view.read(entry);
+      releaseSoon(view, entry.length);
       batch.bytes.set(entry.subarray(entry.length - view.size), end);
       end += view.size;
       batch.ends[i] = end;

@@ -27,8 +27,9 @@ export function remoteStore(mesh: Mesh, home: string): StorePort {
     async read(name, position) {
       const [head, blocks] = await ask<PageHead | null>(['read', name, position]);
       if (head === null) return null;
+      const [bytes, ...columns] = blocks as Uint8Array<ArrayBuffer>[];
       // Copies are aligned, as typed arrays need.
-      const [bytes, ends, timesMs] = blocks.map(block => new Uint8Array(block));
+      const [ends, timesMs] = columns.map(block => new Uint8Array(block));
       const numbers = {
         ends: new Uint32Array(ends.buffer),
         timesMs: new Float64Array(timesMs.buffer),

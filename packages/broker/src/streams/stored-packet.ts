@@ -7,6 +7,7 @@ import {
   type UserProperty,
 } from '@godwit/protocol';
 import { Message } from '../message/message.ts';
+import { releaseSoon } from '../message/release-soon.ts';
 import type { ReadBatch } from '../reader/reader.ts';
 import type { StoredMessage } from './stream-types.ts';
 
@@ -20,6 +21,7 @@ const view = new PublishView();
 /** The parts of the packet at `bytes[start..end)`. Valid until the next call. */
 export function viewOf(bytes: Uint8Array, start = 0, end: number = bytes.length): PublishView {
   view.read(bytes, bytes[start], bodyStart(bytes, start), end, 5);
+  releaseSoon(view, bytes.length);
   return view;
 }
 

@@ -7,6 +7,7 @@ import { Work } from '../load/turns.ts';
 import { encodeMessage } from '../message/encode-message.ts';
 import { Message } from '../message/message.ts';
 import { publishHeader } from '../message/publish-header.ts';
+import { releaseSoon } from '../message/release-soon.ts';
 import type { Subscription } from '../routing/subscription.ts';
 import { hasControlCharacter } from '../routing/topic-text.ts';
 import { OfferOutcome } from '../session/outcome.ts';
@@ -297,6 +298,7 @@ export class StreamFeed implements Feed {
     if (isPlain) {
       passing.setStored(view);
       passing.forget();
+      releaseSoon(passing, passing.size);
     }
     if (session.context.refusesControlCharacters && hasControlCharacter(message.topic)) return true;
     if (!session.context.large.admits(session, message)) {

@@ -95,11 +95,8 @@ export class WorkerLink {
     if (this.#pulling === link) return;
     this.#pulling = link;
     try {
-      while (this.#link === link && this.workers.size > 0) {
-        const offers = await this.#port.pull(link);
-        if (this.#link !== link) break;
-        for (const offer of offers) this.workers.get(offer.worker)?.offered(offer);
-      }
+      while (this.#link === link && this.workers.size > 0)
+        this.#handOut(link, await this.#port.pull(link));
     } catch {
       if (this.#link === link) {
         this.#link = null;
@@ -107,6 +104,12 @@ export class WorkerLink {
       }
     }
     if (this.#pulling === link) this.#pulling = null;
+  }
+
+  /** Takes the offers out of their list, which stays in memory while the next pull waits. */
+  #handOut(link: number, offers: Offer[]): void {
+    if (this.#link !== link) return;
+    for (const offer of offers.splice(0)) this.workers.get(offer.worker)?.offered(offer);
   }
 }
 

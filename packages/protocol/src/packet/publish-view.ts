@@ -55,6 +55,11 @@ export class PublishView {
     this.hasSubscriptionIdentifier = false;
   }
 
+  /** Lets go of the last packet, so that its memory can be freed. */
+  release(): void {
+    this.bytes = none;
+  }
+
   /**
    * Reads one PUBLISH. The topic's characters are not checked (that is done once per route, with
    * `validateTopicName`); all else is.

@@ -218,7 +218,8 @@ export class AcceptLane implements Lane {
     this.#markSettles.take();
     if (batch === null) return;
     batch.writer.seal();
-    this.#before = batch.writer;
+    // A writer without room may hold a large entry, which must not stay in memory.
+    this.#before = batch.writer.roomAfter() === null ? null : batch.writer;
   }
 
   async commit(): Promise<void> {

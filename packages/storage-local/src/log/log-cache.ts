@@ -1,7 +1,7 @@
 /**
  * Caches ranges of a log that were written or read. The cache is bounded in bytes and evicts the
  * least recently used range. A written range also goes when all its items are released. The last
- * write always stays, whatever its size.
+ * write stays for a moment, whatever its size.
  */
 
 import { BATCH_BYTES_MAX } from './log-writer.ts';
@@ -29,7 +29,7 @@ export class LogCache {
   #hot: Extent | null = null;
   /** The extent of the item that was released last. */
   #releasing: Extent | null = null;
-  /** The extent written last. It stays until the next write, even above the size limit. */
+  /** The extent written last. It stays until the next write or {@link fit}, even above the bound. */
   #written: Extent | null = null;
   #uses = 0;
   #bytes = 0;
@@ -42,6 +42,7 @@ export class LogCache {
   /** Applies a further bound, in place of the last one. @returns the size of the cache, in bytes */
   fit(bytesMax: number): number {
     this.#bytesMax = Math.min(this.#ownBytesMax, bytesMax);
+    if (this.#written !== null && this.#written.cost > this.#bytesMax) this.#written = null;
     while (this.#bytes > this.#bytesMax) this.#evict();
     return this.#bytes;
   }

@@ -125,8 +125,9 @@ export class LogWriter {
     this.#bytes.write(value, at, length, 'utf8');
   }
 
-  /** Where a record that follows may be written. */
+  /** Where a record that follows may be written. The block of a large record is not shared. */
   roomAfter(): { readonly bytes: Buffer; readonly at: number } | null {
+    if (this.#bytes.length > BLOCK_BYTES) return null;
     const sealed = this.#limit === this.#end;
     if (!sealed || this.#bytes.length - this.#end < LEFT_BYTES_MIN) return null;
     return { bytes: this.#bytes, at: this.#end };
@@ -142,7 +143,8 @@ export class LogWriter {
   #grow(length: number): void {
     const used = this.#end - this.#start;
     const needed = used + length;
-    const size = needed <= BLOCK_BYTES ? BLOCK_BYTES : Math.max(needed, 2 * used);
+    // The spare room saves a second copy when marks follow a large entry.
+    const size = needed <= BLOCK_BYTES ? BLOCK_BYTES : Math.max(needed + LEFT_BYTES_MIN, 2 * used);
     const larger = Buffer.allocUnsafeSlow(size);
     larger.set(this.#bytes.subarray(this.#start, this.#end));
     this.#bytes = larger;

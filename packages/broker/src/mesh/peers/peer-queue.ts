@@ -13,6 +13,7 @@ import { EntryView } from '../../format/entry-format.ts';
 import type { OutboundProgress } from '../../format/progress-mark.ts';
 import type { Message } from '../../message/message.ts';
 import type { PublishRun } from '../../message/publish-run.ts';
+import { releaseSoon } from '../../message/release-soon.ts';
 import { demand, type ForwardedMessage, Lane, type LaneNumbers, packetOf } from '../wire/frames.ts';
 import { Fifo } from './fifo.ts';
 import type { MeshContext } from './mesh-context.ts';
@@ -228,7 +229,9 @@ export class PeerQueue implements SessionReader {
   #load({ lane, number, at, place }: StoredItem): ForwardedMessage | null {
     const entry = this.#read(at);
     if (entry === null) return null;
+    this.#loading = null;
     view.read(entry);
+    releaseSoon(view, entry.length);
     view.targetAt(offsetOf(place));
     if (view.message.expiresAtMs !== 0) view.readMessage();
     const ageMs = this.#ageOf(view.message, view.arrivedAtMs);

@@ -6,6 +6,7 @@ import { FrameReader, PacketType, PublishView } from '@godwit/protocol';
 import { Accepted } from '../../durable/acceptor.ts';
 import { Message } from '../../message/message.ts';
 import { PublishRun } from '../../message/publish-run.ts';
+import { releaseSoon } from '../../message/release-soon.ts';
 import { SharedBlock } from '../../message/shared-block.ts';
 import { noteWill } from '../../publishing/distribute.ts';
 import type { Route } from '../../routing/route.ts';
@@ -52,7 +53,7 @@ export class PeerDelivery {
   /** The route of the run that is being collected; null for none. */
   #runRoute: Route | null = null;
   /** Reads a run again for the receivers that decline it. */
-  readonly #runReader = new FrameReader(packetBytesMax);
+  #runReader = new FrameReader(packetBytesMax);
   readonly #runView = new PublishView();
 
   constructor(
@@ -73,6 +74,7 @@ export class PeerDelivery {
   /** @returns a promise if the message has to wait for room; it resolves when the message is delivered */
   deliver(from: Peer, forwarded: ForwardedMessage): Promise<void> | undefined {
     if (!this.#reader.isEmpty) this.#reader = new FrameReader(packetBytesMax);
+    releaseSoon(this, forwarded.packets.length);
     const envelope = forwarded.envelope === null ? plainOnly : readEnvelope(forwarded.envelope);
     const acceptor = this.#context.durability?.acceptor;
     if (acceptor) acceptor.arrivalMs = this.#acceptedAtMs(from, forwarded, envelope);
@@ -82,6 +84,15 @@ export class PeerDelivery {
       this.#flushRun();
       if (acceptor) acceptor.arrivalMs = 0;
     }
+  }
+
+  /** Lets go of the last message. */
+  release(): void {
+    this.#reader = new FrameReader(packetBytesMax);
+    this.#runReader = new FrameReader(packetBytesMax);
+    this.#view.release();
+    this.#runView.release();
+    this.#message.release();
   }
 
   /** When a message was accepted. Noise in the measured ages does not reorder the times of a lane. */

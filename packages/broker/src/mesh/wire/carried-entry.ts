@@ -1,6 +1,7 @@
 /** Carries stored messages between homes, as entries in the format of the accept log. */
 import { EntryView, EntryWriter, type TargetInit } from '../../format/entry-format.ts';
 import type { Message } from '../../message/message.ts';
+import { releaseSoon } from '../../message/release-soon.ts';
 
 let writer: EntryWriter | undefined;
 
@@ -9,6 +10,7 @@ export function entryOf(message: Message, target?: TargetInit): Uint8Array {
   writer ??= new EntryWriter();
   const targets = target === undefined ? [] : [target];
   const size = writer.write(message, targets, targets.length, target === undefined, 0, 0);
+  releaseSoon(writer, size);
   return Buffer.from(writer.bytes.subarray(0, size));
 }
 
