@@ -88,7 +88,7 @@ export function storeCommand(): CliCommand {
           hasManifest(target) ? offerReplace(error) : Promise.reject(error),
         );
     });
-  action('restore', 'Makes it from a backup.')
+  action('restore', 'Restores the data directory from a backup.')
     .argument('<backup>', 'the folder that backup made')
     .option('--replace', 'remove what the folder holds')
     .action((folder, source, values) => {

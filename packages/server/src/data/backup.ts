@@ -2,7 +2,7 @@
 import { lchown, readdir, stat } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
 import { type CopiedData, copyData } from '@godwit/storage-local';
-import { hasManifest, readManifest, writeManifest } from './backup-manifest.ts';
+import { hasManifest, manifestName, readManifest, writeManifest } from './backup-manifest.ts';
 import { addShareMap, fillFolder, readDisk } from './data-folder.ts';
 import { homeFolders, readShareMap } from './home-folders.ts';
 import { DamageError, problemsOf } from './store.ts';
@@ -43,6 +43,12 @@ export async function restoreStore(
     throw new Error(`${backup} is not a readable backup: ${cause.message}`, { cause });
   });
   if (resolve(backup) === resolve(target)) throw new Error(`${target} is the backup itself`);
+  if (hasManifest(target) && !hasManifest(backup)) {
+    throw new Error(
+      `${target} is a backup, and ${backup} is not; name the data directory first. ` +
+        `If you mean to overwrite the backup, delete its ${manifestName}`,
+    );
+  }
   await fillFolder(target, replace, async staging => {
     await copyHomes(backup, staging);
     const [problem] = await problemsOf(staging, await readManifest(backup));
