@@ -29,3 +29,14 @@ test('restore refuses swapped folders, but replaces a restored or served copy', 
   await site.stop();
   for (const target of [restored, served]) await restoreStore(target, site.dataDir, true);
 });
+
+test('each start logs its downtime, and warns of a long one', async t => {
+  const site = await usedSite(t);
+  assert.doesNotMatch(site.log, /downtimeDaysMax/);
+  const { now } = Date;
+  t.mock.method(Date, 'now', () => now() + 365.5 * 86_400_000);
+  await site.start(storage);
+  await site.stop();
+  assert.match(site.log, /storage\.downtimeDaysMax.*downtimeDays\W+365/);
+  assert.match(site.log, /data directory opened.*downtimeSeconds\W+31579\d{3}/);
+});

@@ -68,6 +68,11 @@ export class Inspector {
     return this.#context.clock.ignoredDowntimeMs;
   }
 
+  /** The downtime that counted towards deadlines at the start. */
+  get countedDowntimeMs(): number {
+    return this.#context.clock.countedDowntimeMs;
+  }
+
   /** The bans apart from those of the options and those for flapping. */
   get storedBans(): StoredBans {
     return this.#context.admission.bans.stored;

@@ -19,6 +19,8 @@ export interface TimeAnchor {
 export class SteadyClock implements Clock {
   /** The downtime that the calendar showed at the start, if it was implausible; otherwise 0. */
   ignoredDowntimeMs = 0;
+  /** The downtime that counted towards deadlines at the start. */
+  countedDowntimeMs = 0;
   readonly #system: Clock;
   readonly #downtimeMsMax: number;
   /** Steady time minus monotonic time. */
@@ -90,7 +92,8 @@ export class SteadyClock implements Clock {
     const [stopMs] = [lastMs, formerMs]
       .filter(ms => calendarMs - ms > -jumpMinMs && calendarMs - ms <= this.#downtimeMsMax)
       .sort((a, b) => b - a);
-    const steadyMs = anchor.steadyMs + Math.max(0, calendarMs - (stopMs ?? calendarMs));
+    this.countedDowntimeMs = Math.max(0, calendarMs - (stopMs ?? calendarMs));
+    const steadyMs = anchor.steadyMs + this.countedDowntimeMs;
     if (stopMs === undefined) {
       this.ignoredDowntimeMs = calendarMs - lastMs;
       this.#formerLeadMs = anchor.steadyMs - Math.max(lastMs, formerMs);

@@ -28,6 +28,7 @@ import { entranceOptions } from '../listeners/entrance-options.ts';
 import type { ServerMetrics } from '../listeners/server-metrics.ts';
 import { ConnectionLog } from '../log/connection-log.ts';
 import type { Log } from '../log/log.ts';
+import { logOpenedData } from '../log/opened-data.ts';
 import type { StoredSettings } from '../settings/stored-settings.ts';
 import { type Home, homeParts, reloadFiles } from './home-parts.ts';
 import { LiveConfig } from './live-config.ts';
@@ -332,17 +333,7 @@ export class HomeServer {
     } catch (error) {
       throw new StorageError(dataDir, error as Error, isDamage(error) && !this.#home.host.disk);
     }
-    const { ignoredDowntimeMs } = this.broker.inspector;
-    if (ignoredDowntimeMs !== 0)
-      this.log.warn('the system clock seems wrong, so the time since the last run does not count', {
-        secondsSinceLastRun: Math.round(ignoredDowntimeMs / 1000),
-      });
-    const { sessions, retainedMessages } = this.broker.metrics;
-    this.log.info('data directory opened', {
-      dataDir: absolutePath(dataDir),
-      sessions,
-      retainedMessages,
-    });
+    logOpenedData(this.log, absolutePath(dataDir), this.broker);
   }
 }
 
