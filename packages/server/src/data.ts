@@ -2,6 +2,7 @@ export { backupStore, restoreStore } from './data/backup.ts';
 export { hasManifest } from './data/backup-manifest.ts';
 export { NotEmptyError } from './data/data-folder.ts';
 export { type RepairReport, repairStore } from './data/repair.ts';
+export { setAsideLosses, setAsideText } from './data/set-aside-losses.ts';
 export {
   compactStore,
   DamageError,

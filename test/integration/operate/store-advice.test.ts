@@ -1,9 +1,9 @@
 /** What the operator is told after a mistake, a loss or a long downtime. */
 import assert from 'node:assert/strict';
-import { cpSync } from 'node:fs';
+import { cpSync, rmSync } from 'node:fs';
 import { type TestContext, test } from 'node:test';
-import { backupStore, restoreStore } from '@godwit/server/data';
-import { Site } from '../../support/site.ts';
+import { backupStore, repairStore, restoreStore } from '@godwit/server/data';
+import { godwit, Site } from '../../support/site.ts';
 
 const storage = '[storage]\ndataDir = "@/data"\n';
 
@@ -39,4 +39,18 @@ test('each start logs its downtime, and warns of a long one', async t => {
   await site.stop();
   assert.match(site.log, /storage\.downtimeDaysMax.*downtimeDays\W+365/);
   assert.match(site.log, /data directory opened.*downtimeSeconds\W+31579\d{3}/);
+});
+
+test('verify and repair mention a loss that was set aside, until a restore undoes it', async t => {
+  const site = await usedSite(t);
+  await backupStore(site.dataDir, site.path('backup'));
+  rmSync(site.path('data/audit-00000001.log'));
+  await site.start(storage);
+  await site.items('/audit');
+  await site.stop();
+  const loss = /audit-00000001\.log: up to 1 message .* set aside/;
+  assert.match(await godwit(['store', 'verify', site.dataDir]), loss);
+  assert.match((await repairStore(site.dataDir, site.path('repaired'))).lost.join(), loss);
+  await restoreStore(site.dataDir, site.path('backup'), true);
+  assert.equal(await godwit(['store', 'verify', site.dataDir, '--json']), '{"problems":[]}\n');
 });

@@ -11,6 +11,8 @@ import {
   inspectStore,
   repairStore,
   restoreStore,
+  setAsideLosses,
+  setAsideText,
   verifyStore,
 } from '@godwit/server/data';
 import { Command } from 'commander';
@@ -146,7 +148,14 @@ async function inspect(folder: string, { json, top }: Values): Promise<number> {
 async function verify(folder: string, { json }: Values): Promise<number> {
   const isGood = (await readable(workIn(folder, 'verifying', verifyStore(folder)), json)) !== null;
   if (!isGood) return ExitCode.failure;
-  process.stdout.write(json === true ? '{"problems":[]}\n' : 'everything is as it was written\n');
+  const setAside = await setAsideLosses(folder);
+  const hasLosses = setAside.length > 0;
+  const losses = setAside.map(loss => `lost earlier: ${setAsideText(loss)}\n`).join('');
+  process.stdout.write(
+    json === true
+      ? `${JSON.stringify({ problems: [], ...(hasLosses && { setAside }) })}\n`
+      : `${losses}everything ${hasLosses ? 'else ' : ''}is as it was written\n`,
+  );
   return ExitCode.success;
 }
 

@@ -10,6 +10,7 @@ import { rename, rm } from '@godwit/runtime/held-files';
 import type { Engine } from '@godwit/storage';
 import {
   DataDirectory,
+  damageIn,
   FILE_LIST,
   LocalEngine,
   type LocalLimits,
@@ -135,7 +136,7 @@ async function unmark(disk: NodeDisk): Promise<void> {
 }
 
 async function removeData(disk: NodeDisk): Promise<void> {
-  const names = (await namesIn(disk.name)).filter(name => dataFile.test(name));
+  const names = (await namesIn(disk.name)).filter(name => dataFile.test(name) || damageIn(name));
   if (names.includes(superblock)) {
     await disk.remove(superblock);
     await disk.syncDirectory();

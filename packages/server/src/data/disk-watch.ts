@@ -3,9 +3,9 @@ import { readdir, statfs } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
 import type { StorageFacts } from '@godwit/admin';
 import { type Clock, sleep } from '@godwit/runtime';
-import { damageIn } from '@godwit/storage-local';
 import type { Log } from '../log/log.ts';
 import { homeFolderPattern } from './home-folders.ts';
+import { setAsideLosses } from './set-aside-losses.ts';
 
 const checkMs = 5000;
 /** Each home's two logs take their room in files of 64 MiB. */
@@ -40,16 +40,9 @@ export class DiskWatch {
   async #check(): Promise<void> {
     const { folder, almostFullPercent: before } = this.facts;
     const homes = ['.', ...(await readdir(folder)).filter(name => homeFolderPattern.test(name))];
-    const lost = new Map<string, number>();
-    for (const home of homes) {
-      for (const { file, count } of (await readdir(join(folder, home))).flatMap(
-        name => damageIn(name) ?? [],
-      )) {
-        const path = join(folder, home, file);
-        lost.set(path, (lost.get(path) ?? 0) + count);
-      }
-    }
-    this.facts = { ...this.facts, damage: Array.from(lost, ([file, count]) => ({ file, count })) };
+    const losses = await setAsideLosses(folder);
+    const damage = losses.map(({ file, count }) => ({ file: join(folder, file), count }));
+    this.facts = { ...this.facts, damage };
     const { blocks, bavail, bsize } = await statfs(folder);
     const freeBytes = bavail * bsize;
     const wantedBytes = Math.max(

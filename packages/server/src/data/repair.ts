@@ -23,6 +23,7 @@ import {
   parseMap,
 } from './home-folders.ts';
 import { SavedCounter, type SavedRecord } from './saved-counter.ts';
+import { setAsideLosses, setAsideText } from './set-aside-losses.ts';
 import { ShareCensus } from './share-census.ts';
 
 export interface RepairReport {
@@ -47,7 +48,10 @@ export async function repairStore(source: string, target: string): Promise<Repai
     throw new Error(`${source} holds only one home's part of the data; use ${parent}`);
   }
   if (!isDivided(source)) await readDisk(source);
-  const report: RepairReport = { saved: {}, lost: [] };
+  const report: RepairReport = {
+    saved: {},
+    lost: (await setAsideLosses(source)).map(setAsideText),
+  };
   if (isUnfinished(source))
     report.lost.push('the data of a restore or import that has not finished');
   await fillFolder(target, false, async staging => {

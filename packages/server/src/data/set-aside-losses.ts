@@ -1,0 +1,24 @@
+/** Reads the losses that the broker has recorded in the names of `*.damaged` files. */
+import { readdir } from 'node:fs/promises';
+import { join } from 'node:path';
+import { type Damage, damageIn } from '@godwit/storage-local';
+import { homeFolderPattern } from './home-folders.ts';
+
+/** One loss for each damaged file, whose path is relative to `dataDir`. */
+export async function setAsideLosses(dataDir: string): Promise<Damage[]> {
+  const homes = (await readdir(dataDir)).filter(name => homeFolderPattern.test(name));
+  const lost = new Map<string, number>();
+  for (const home of ['.', ...homes]) {
+    // A repair must get past a home whose folder is unreadable.
+    const names = await readdir(join(dataDir, home)).catch(() => []);
+    for (const { file, count } of names.flatMap(name => damageIn(name) ?? [])) {
+      const path = join(home, file);
+      lost.set(path, (lost.get(path) ?? 0) + count);
+    }
+  }
+  return Array.from(lost, ([file, count]) => ({ file, count }));
+}
+
+export function setAsideText({ file, count }: Damage): string {
+  return `${file}: up to ${count} ${count === 1 ? 'message' : 'messages'} in a damaged part that the broker has set aside`;
+}
