@@ -120,13 +120,15 @@ test("repair mends one bit of a session's record, and counts what worse damage c
       bytes.write(bytes.toString('latin1').replaceAll(from, to), 'latin1'),
     );
   replace('away', 'Away');
-  assert.deepEqual(await repairStore(site.dataDir, site.path('mended')), {
+  const { corrected, ...mended } = await repairStore(site.dataDir, site.path('mended'));
+  assert.match(`${corrected}`, /^state-00000001\.log, byte \d+/);
+  assert.deepEqual(mended, {
     saved: { session: 1, subscription: 1, message: 30 },
     lost: [],
   });
   replace('Away', 'AWAY');
   const { lost } = await repairStore(site.dataDir, site.path('rest'));
-  assert.match(lost.join('\n'), /: 1 of 1 sessions\n30 queued messages/);
+  assert.match(lost.join('\n'), /: 1 session\n30 queued messages/);
 });
 
 test("repair restores a lost ban from the second home's copy", {
@@ -166,7 +168,7 @@ test('repair keeps the messages of streams and queues whose state file is gone',
   await site.stop();
   rmSync(join(site.dataDir, 'state-00000001.log'));
   const { lost } = await repairStore(site.dataDir, site.path('repaired'));
-  assert.doesNotMatch(lost.join(), /\d (queued messages|sessions)/);
+  assert.doesNotMatch(lost.join(), /\d (queued messages|session)/);
   await site.start(`[storage]\ndataDir = "@/repaired"\n${feeds}`);
   assert.deepEqual(await offsetsIn(site, 'order=oldest'), [1, 2, 3]);
   assert.equal((await site.items('/queues'))[0].waitingMessages, 3);

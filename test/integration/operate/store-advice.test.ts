@@ -54,3 +54,19 @@ test('verify and repair mention a loss that was set aside, until a restore undoe
   await restoreStore(site.dataDir, site.path('backup'), true);
   assert.equal(await godwit(['store', 'verify', site.dataDir, '--json']), '{"problems":[]}\n');
 });
+
+test('repair says that a deleted user is back', async t => {
+  const site = new Site(t);
+  const toml = `${storage}[[authenticators]]\ntype = "store"`;
+  await site.start(toml);
+  await site.api('/api/v1/users', 'POST', { name: 'ada', password: 'engine' });
+  // Enough live data keeps the first state file from being compacted away.
+  const sender = await site.connect('sender', { username: 'ada', password: 'engine' });
+  await sender.publishAsync('t', 'x'.repeat(9000), { qos: 1, retain: true });
+  await site.start(toml);
+  await site.api('/api/v1/users/ada', 'DELETE');
+  await site.stop();
+  rmSync(site.path('data/state-00000002.log'));
+  const { lost } = await repairStore(site.dataDir, site.path('repaired'));
+  assert.match(lost.join(), /a deleted user is back; check the users/);
+});

@@ -130,6 +130,8 @@ async function restore(folder: string, source: string, { replace }: Values): Pro
 
 async function repair(folder: string, target: string): Promise<number> {
   const report = await withProgress('repairing', repairStore(folder, target));
+  for (const place of report.corrected ?? [])
+    process.stdout.write(`corrected: ${place}: a flipped bit in this record\n`);
   for (const loss of report.lost) process.stdout.write(`lost: ${loss}\n`);
   process.stdout.write(savedText(target, report));
   process.stderr.write(

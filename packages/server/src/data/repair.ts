@@ -33,6 +33,8 @@ export interface RepairReport {
    */
   readonly saved: Record<string, number>;
   readonly lost: string[];
+  /** The places of the records in which a flipped bit was corrected. */
+  corrected?: string[];
   /** The number of lost bans, users and settings that another home still had, by table. */
   restored?: Record<string, number>;
 }
@@ -134,7 +136,15 @@ async function repairHome(
   let hasLostState = true;
   if (await hasData(join(source, folder)).catch(() => false)) {
     const sizes = sizesIn(await readManifest(source), folder);
-    losses = await salvageData(NodeDisk.readOnly(join(source, folder)), salvaged, sizes);
+    losses = await salvageData(
+      NodeDisk.readOnly(join(source, folder)),
+      salvaged,
+      sizes,
+      (file, offset) => {
+        report.corrected ??= [];
+        report.corrected.push(`${join(folder, file)}, byte ${offset}`);
+      },
+    );
     hasLostState = losses.some(({ file }) => file.startsWith('state-'));
   } else
     report.lost.push(`all data of home ${home}: ${join(source, folder)} has no readable files`);
@@ -147,8 +157,10 @@ async function repairHome(
   const { orphans, retained, readers } = salvage;
   for (const { file, offset, what, table, count = 0 } of losses) {
     const place = `${join(folder, file)}, byte ${offset}`;
-    if (table === 'sessions' && readers > 0) {
-      if (count > readers) report.lost.push(`${place}: ${count - readers} sessions`);
+    if (table === 'sessions') {
+      // The table's size is left out, because it includes the sessions that the broker keeps for itself.
+      const lost = count - readers;
+      if (lost > 0) report.lost.push(`${place}: ${lost} ${lost === 1 ? 'session' : 'sessions'}`);
     } else if (table !== 'retained') report.lost.push(`${place}: ${what}`);
     else if (count > retained) report.lost.push(`${place}: ${count - retained} retained messages`);
   }

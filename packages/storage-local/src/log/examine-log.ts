@@ -48,8 +48,8 @@ export interface ExamineOptions {
   readonly read: (name: string) => Promise<Buffer>;
   /** Examines only the file of this name, which must be listed. */
   readonly only?: string | undefined;
-  /** Corrects single flipped bits in the bytes that were read. */
-  readonly mendsBits?: boolean;
+  /** If set, single flipped bits are corrected in the bytes that were read. `at` is the record's offset. */
+  readonly onMended?: (name: string, at: number) => void;
 }
 
 /** What other files say about the end of a file. */
@@ -65,7 +65,7 @@ export async function* examineLog(
   log: string,
   options: ExamineOptions,
 ): AsyncGenerator<ExaminedFile> {
-  const { disk, list, read, only, mendsBits = false } = options;
+  const { disk, list, read, only, onMended } = options;
   const present = new Set(await disk.list());
   const numbers = (await list.logs()).get(log) ?? [];
   const headers = new Map<number, SegmentHeader | null>();
@@ -94,7 +94,7 @@ export async function* examineLog(
     const knownEnd = following
       ? { end: following.previousEnd, next: following.sequence, isFinal: true }
       : { end: 0, next: 0, ...list.find(name, header.salt), isFinal: false };
-    const { next, ...found } = divide(bytes, header, knownEnd, mendsBits);
+    const { next, ...found } = divide(bytes, header, knownEnd, onMended?.bind(null, name));
     const state = headers.get(number) ? 'begun' : present.has(name) ? 'headless' : 'missing';
     yield { name, bytes, state, header, ...found };
     place = { previousEnd: found.end, base: header.base + found.end, sequence: next };
@@ -105,7 +105,7 @@ function divide(
   content: Buffer,
   { salt, sequence: start }: SegmentHeader,
   known: KnownEnd,
-  mendsBits: boolean,
+  onMended?: (at: number) => void,
 ): Pick<ExaminedFile, 'records' | 'gaps' | 'end'> & { next: number } {
   const bytes = known.isFinal ? content.subarray(0, known.end) : content;
   const records: FoundRecord[] = [];
@@ -127,8 +127,8 @@ function divide(
       records.push({ bodyAt: at + RECORD_HEADER_BYTES, body, sequence, count });
       at += RECORD_HEADER_BYTES + body.length;
       [end, next] = [at, sequence + count];
-    } else if (!(mendsBits && at === end && mendBit(bytes, at, salt)))
-      at = nextRecordMark(bytes, at + 1);
+    } else if (onMended && at === end && mendBit(bytes, at, salt)) onMended(at);
+    else at = nextRecordMark(bytes, at + 1);
   }
   if (durableEnd > end)
     skipTo(durableEnd, recordHeaderAt(bytes, durableEnd, salt)?.sequence ?? known.next);

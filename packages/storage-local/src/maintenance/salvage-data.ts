@@ -18,17 +18,21 @@ import { tableNames } from '../state/state-items.ts';
 import { Content } from './inspect-data.ts';
 import type { DataProblem } from './scan-data.ts';
 
+type OnMended = (file: string, offset: number) => void;
+
 const blockBytes = 4096;
 
 /**
  * Fills the new folder `target`, and leaves `source` unchanged.
  * @param sizes the sizes that files are known to have had, by name
+ * @param onMended called for each record in which a flipped bit was corrected
  * @returns the places that are lost
  */
 export async function salvageData(
   source: NodeDisk,
   target: string,
   sizes: ReadonlyMap<string, number> = new Map(),
+  onMended: OnMended = () => {},
 ): Promise<DataProblem[]> {
   const unlock = await source.lock();
   try {
@@ -46,7 +50,8 @@ export async function salvageData(
     const losses: DataProblem[][] = [
       absent.map(log => ({ file: `${log}-*.log`, offset: 0, what: 'all files are missing' })),
     ];
-    for (const log of logs.keys()) losses.push(await salvageLog(source, target, log, list));
+    for (const log of logs.keys())
+      losses.push(await salvageLog(source, target, log, list, onMended));
     const lost = losses.flat();
     for (const [file, size] of sizes) {
       const { size: offset } = await stat(join(source.name, file)).catch(() => ({ size: 0 }));
@@ -64,6 +69,7 @@ async function salvageLog(
   target: string,
   log: string,
   list: FileList,
+  onMended: OnMended,
 ): Promise<DataProblem[]> {
   const losses: DataProblem[] = [];
   const next = { number: 1, base: 0, previousEnd: 0 };
@@ -73,7 +79,7 @@ async function salvageLog(
       losses.push({ file, offset: 0, what: `the file cannot be read (${error.code})` });
       return Buffer.alloc(0);
     });
-  for await (const found of examineLog(log, { disk, list, read, mendsBits: true })) {
+  for await (const found of examineLog(log, { disk, list, read, onMended })) {
     if (found.state === 'unused') continue;
     const { bytes, header } = found;
     losses.push(...lossesIn(log, found));
@@ -141,7 +147,11 @@ function tableLosses(
   return tableNames.flatMap((table, index) => {
     const count = counts[table] - saved.tables[index].size;
     const noun = table === 'retained' ? 'retained messages' : table;
-    if (count < 0) return { file, offset, what: `the deletion of ${-count} ${noun}` };
+    if (count < 0) {
+      const back =
+        count === -1 ? `a deleted ${noun.slice(0, -1)} is` : `${-count} deleted ${noun} are`;
+      return { file, offset, what: `deletions, so ${back} back; check the ${noun}` };
+    }
     return count === 0
       ? []
       : { file, offset, count, table, what: `${count} of ${counts[table]} ${noun}` };
