@@ -14,6 +14,8 @@ export interface StorageFacts {
         readonly folder: string;
         /** Why the last attempt has failed. */
         readonly error: string | undefined;
+        /** The last attempt has met damage that the broker cannot set aside. */
+        readonly isDataDamaged?: boolean;
         /** When an overdue backup was due, in ISO 8601. */
         readonly overdueSince: string | undefined;
       }
@@ -31,7 +33,8 @@ export function storageAlarms({
     alarms.push(brokerAlarm('disk-almost-full', { file: folder, percent }));
   if (backup === undefined) return alarms;
   const { folder: file, error, overdueSince: time } = backup;
-  if (error !== undefined) alarms.push(brokerAlarm('backup-failed', { file, error }));
-  if (time !== undefined) alarms.push(brokerAlarm('backup-overdue', { file, time }));
+  const facts = backup.isDataDamaged ? { file, state: 'damaged' } : { file };
+  if (error !== undefined) alarms.push(brokerAlarm('backup-failed', { ...facts, error }));
+  if (time !== undefined) alarms.push(brokerAlarm('backup-overdue', { ...facts, time }));
   return alarms;
 }

@@ -42,13 +42,19 @@ test('backups keep the newest two whatever the date, and a failed one deletes no
   renameSync(`${dataDir}/state-00000001.log`, site.path('away'));
   clock.setWallMs(102 * dayMs);
   assert.deepEqual(await serialsAfter(60_000), [2, 3]);
-  assert.match(schedule.facts!.error!, /data is damaged/);
+  assert.match(schedule.facts!.error!, /data is damaged.*state-00000001\.log/);
+  assert.equal(schedule.facts!.isDataDamaged, true);
   assert.equal(schedule.facts!.overdueSince, undefined);
   await serialsAfter(dayMs / 4);
   assert.equal(schedule.facts!.overdueSince, '1970-04-13T00:01:00.000Z');
   renameSync(site.path('away'), `${dataDir}/state-00000001.log`);
   assert.deepEqual(await serialsAfter(15 * 60_000), [3, 4]);
-  assert.deepEqual(schedule.facts, { folder, error: undefined, overdueSince: undefined });
+  assert.deepEqual(schedule.facts, {
+    folder,
+    error: undefined,
+    isDataDamaged: false,
+    overdueSince: undefined,
+  });
   for (const name of readdirSync(folder)) await verifyStore(`${folder}/${name}`);
 });
 

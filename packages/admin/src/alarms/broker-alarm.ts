@@ -17,7 +17,8 @@ const nextSteps: Readonly<Record<Exclude<AlarmName, 'queue'>, string>> = {
   certificate:
     'replace the file, or run "godwit setup --renew" if setup has made it; "godwit ctl certificates" has the details',
   cluster: 'run "godwit cluster status"',
-  damage: 'check the disk; to end this alarm, delete the files named *.damaged beside that file',
+  damage:
+    'check the disk; "godwit store repair" may recover recent messages if you stop the broker soon; to accept the loss and end this alarm, delete the files named *.damaged beside that file',
   disk: 'free some space, or lower the bytesMax of streams, queues and flows',
   drain: 'run "godwit ctl undrain" when the maintenance is over',
   file: 'correct the cause, and run "godwit ctl reload"',
@@ -39,13 +40,13 @@ const kinds: { readonly [Code in BrokerAlarmCode]: AlarmKind<Code> } = {
     name: 'backup',
     severity: 'warning',
     message: ({ file, error }) => `the backup into ${file} has failed: ${error}`,
-    nextStep: nextSteps.backup,
+    nextStep: stepForBackup,
   },
   'backup-overdue': {
     name: 'backup',
     severity: 'warning',
     message: ({ file, time }) => `the backup into ${file} has been due since ${time}`,
-    nextStep: nextSteps.backup,
+    nextStep: stepForBackup,
   },
   'certificate-expiring': {
     name: 'certificate',
@@ -270,4 +271,10 @@ function day(time: string): string {
 
 function retryJobs({ queue }: FactsWith<'queue'>): string {
   return `remove the cause that "godwit ctl dead --queue ${queue}" shows, and run "godwit ctl retry --queue ${queue}"`;
+}
+
+function stepForBackup({ state }: FactsWith<'file'>): string {
+  return state === 'damaged'
+    ? 'the data directory is damaged, and the next start needs a repair; stop the broker, and run "godwit store repair" or restore a backup'
+    : nextSteps.backup;
 }

@@ -42,7 +42,7 @@ export class BackupSchedule {
   readonly #stopping = new AbortController();
   readonly #startedMs: number;
   readonly #running: Promise<void>;
-  #error: string | undefined;
+  #error: Error | undefined;
   /** When this run found a backup due that is not done yet. */
   #due: { readonly monotonicMs: number; readonly time: string } | null = null;
 
@@ -66,7 +66,9 @@ export class BackupSchedule {
       due !== null && this.#clock.monotonicMs() - due.monotonicMs >= this.#intervalMs / 4;
     return {
       folder: this.#config.folder,
-      error: this.#error,
+      error: this.#error?.message,
+      // A cluster's backup reads the log servers, and not the data directory.
+      isDataDamaged: !this.#source.cluster && damagedFileOf(this.#error) !== undefined,
       overdueSince: isOverdue ? due.time : undefined,
     };
   }
@@ -90,8 +92,8 @@ export class BackupSchedule {
         this.#due = null;
       } catch (error) {
         if (signal.aborted) return;
-        this.#error = (error as Error).message;
-        this.#log.error('the backup has failed', { error: this.#error });
+        this.#error = error as Error;
+        this.#log.error('the backup has failed', { error: this.#error.message });
       }
       await sleep(this.#clock, this.#error === undefined ? checkMs : retryMs, signal);
     }
@@ -133,11 +135,7 @@ export class BackupSchedule {
       try {
         return await this.#inThread({ ...source, target });
       } catch (error) {
-        const { damagedFile, problems } = error as {
-          damagedFile?: string;
-          problems?: DataProblem[];
-        };
-        const file = damagedFile ?? problems?.[0].file;
+        const file = damagedFileOf(error);
         if (file === undefined || checked.has(file)) throw error;
         checked.add(file);
         if (!(await streams?.setDamageAside?.(file))) throw error;
@@ -159,4 +157,9 @@ export class BackupSchedule {
       await worker.on('error', () => {}).terminate();
     }
   }
+}
+
+function damagedFileOf(error: unknown = {}): string | undefined {
+  const { damagedFile, problems } = error as { damagedFile?: string; problems?: DataProblem[] };
+  return damagedFile ?? problems?.[0].file;
 }

@@ -1,7 +1,7 @@
 /** Backup and restore. Each fills its target as a whole and leaves its source unchanged. */
 import { lchown, readdir, stat } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
-import { type CopiedData, copyData } from '@godwit/storage-local';
+import { type CopiedData, copyData, type DataProblem } from '@godwit/storage-local';
 import { hasManifest, manifestName, readManifest, writeManifest } from './backup-manifest.ts';
 import { addShareMap, fillFolder, readDisk } from './data-folder.ts';
 import { homeFolders, readShareMap } from './home-folders.ts';
@@ -24,7 +24,8 @@ export async function backupStore(
   await fillFolder(target, replace && hasManifest(target), async staging => {
     copied = await copyHomes(source, staging, earlier);
     const problems = await problemsOf(staging, new Map());
-    if (problems.length > 0) throw new DamageError(source, problems);
+    if (problems.length > 0)
+      throw new DamageError(source, problems, `: ${problemText('.', problems[0])}`);
     await writeManifest(staging);
   });
   return copied;
@@ -52,9 +53,7 @@ export async function restoreStore(
   await fillFolder(target, replace, async staging => {
     await copyHomes(backup, staging);
     const [problem] = await problemsOf(staging, await readManifest(backup));
-    if (problem === undefined) return;
-    const { file, offset, what } = problem;
-    throw new Error(`${join(backup, file)}, byte ${offset}: ${what}; see godwit store repair`);
+    if (problem !== undefined) throw new Error(problemText(backup, problem));
   });
   if (process.getuid?.() !== 0) return;
   const { uid, gid } = await stat(target);
@@ -62,6 +61,10 @@ export async function restoreStore(
     const isData = /^lock|^home-\d+|^(godwit|homes|about-files)\.json$|\.log$/.test(name);
     if (isData) await lchown(join(target, name), uid, gid);
   }
+}
+
+function problemText(folder: string, { file, offset, what }: DataProblem): string {
+  return `${join(folder, file)}, byte ${offset}: ${what}; see godwit store repair`;
 }
 
 /** Copies the data of all homes as of one moment, with their share map. */

@@ -78,9 +78,9 @@ export class DamageError extends Error {
   override readonly name: string = 'DamageError';
   readonly problems: readonly DataProblem[];
 
-  constructor(path: string, problems: readonly DataProblem[]) {
+  constructor(path: string, problems: readonly DataProblem[], detail = '') {
     super(
-      `${path} is damaged in ${problems.length === 1 ? 'one place' : `${problems.length} places`}`,
+      `${path} is damaged in ${problems.length === 1 ? 'one place' : `${problems.length} places`}${detail}`,
     );
     this.problems = problems;
   }
