@@ -125,7 +125,7 @@ suite('godwit store', () => {
     await handle.close();
     const damaged = await store('verify', data);
     equal(damaged.code, 1);
-    match(damaged.stdout, /^state-\d+\.log, byte \d+: no good record/);
+    match(damaged.stdout, /^state-\d+\.log, byte \d+: a record is damaged/);
     const json = JSON.parse((await store('inspect', data, '--json')).stdout);
     equal(json.problems[0].file, name);
   });

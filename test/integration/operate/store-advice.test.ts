@@ -1,6 +1,6 @@
 /** What the operator is told after a mistake, a loss or a long downtime. */
 import assert from 'node:assert/strict';
-import { cpSync, rmSync } from 'node:fs';
+import { cpSync, rmSync, truncateSync } from 'node:fs';
 import { type TestContext, test } from 'node:test';
 import { backupStore, repairStore, restoreStore } from '@godwit/server/data';
 import { godwit, Site } from '../../support/site.ts';
@@ -69,4 +69,16 @@ test('repair says that a deleted user is back', async t => {
   rmSync(site.path('data/state-00000002.log'));
   const { lost } = await repairStore(site.dataDir, site.path('repaired'));
   assert.match(lost.join(), /a deleted user is back; check the users/);
+});
+
+test('backup and restore say what is wrong with a folder', async t => {
+  const site = await usedSite(t);
+  await site.start(storage);
+  await site.stop();
+  await assert.rejects(backupStore(site.dataDir, site.write('file', '')), /a file, not a folder/);
+  const backups = [1, 2].map(n => site.path(`all/godwit-0000000${n}-2026-03-01T020000Z`));
+  for (const backup of backups) await backupStore(site.dataDir, backup);
+  await assert.rejects(restoreStore(site.dataDir, site.path('all'), true), /newest is .*00000002/);
+  truncateSync(`${backups[0]}/state-00000001.log`, 70);
+  await assert.rejects(restoreStore(site.dataDir, backups[0], true), /damaged at byte 32:/);
 });

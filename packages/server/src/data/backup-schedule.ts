@@ -3,7 +3,6 @@
  * memory. They begin with a serial number, so a wrong clock never makes it delete the wrong backup.
  */
 import { once } from 'node:events';
-import { mkdir, readdir } from 'node:fs/promises';
 import { extname, join } from 'node:path';
 import { Worker } from 'node:worker_threads';
 import type { StorageFacts } from '@godwit/admin';
@@ -14,6 +13,8 @@ import { type DataProblem, NodeDisk } from '@godwit/storage-local';
 import type { ClusterConfig } from '../config/cluster-config.ts';
 import type { BackupConfig } from '../config/sections/server-keys.ts';
 import type { Log } from '../log/log.ts';
+import { backupName, backupsIn } from './backup-names.ts';
+import { makeFolder } from './data-folder.ts';
 
 export interface BackupJob {
   readonly dataDir: string;
@@ -27,7 +28,6 @@ export interface BackupSource extends Omit<BackupJob, 'target'> {
   readonly streams?: Streams | undefined;
 }
 
-const backupName = /^godwit-(\d{8})-(\d{4}-\d\d-\d\dT\d\d)(\d\d)(\d\d)Z$/;
 const unfinishedName = 'godwit-unfinished';
 const checkMs = 60_000;
 const retryMs = 15 * 60_000;
@@ -104,8 +104,8 @@ export class BackupSchedule {
     const time = new Date(this.#clock.wallMs()).toISOString();
     // Noted first, because a network drive may hang at any call.
     this.#due ??= { monotonicMs: this.#clock.monotonicMs(), time };
-    await mkdir(folder, { recursive: true, mode: 0o700 });
-    const names = (await readdir(folder)).filter(name => backupName.test(name)).sort();
+    await makeFolder(folder);
+    const names = await backupsIn(folder);
     const [, serial = 0, ...newest] = backupName.exec(names.at(-1) ?? '') ?? [];
     const ageMs = Date.parse(time) - Date.parse(`${newest.join(':')}Z`);
     if (Math.abs(ageMs) < this.#intervalMs) return;

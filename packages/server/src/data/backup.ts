@@ -3,6 +3,7 @@ import { lchown, readdir, stat } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
 import { type CopiedData, copyData, type DataProblem } from '@godwit/storage-local';
 import { hasManifest, manifestName, readManifest, writeManifest } from './backup-manifest.ts';
+import { backupsIn } from './backup-names.ts';
 import { addShareMap, fillFolder, readDisk } from './data-folder.ts';
 import { homeFolders, readShareMap } from './home-folders.ts';
 import { DamageError, problemsOf } from './store.ts';
@@ -40,7 +41,12 @@ export async function restoreStore(
   backup: string,
   replace: boolean,
 ): Promise<void> {
-  await readDisk(backup).catch((cause: Error) => {
+  await readDisk(backup).catch(async (cause: Error) => {
+    const newest = (await backupsIn(backup).catch(() => [])).at(-1);
+    if (newest !== undefined)
+      throw new Error(
+        `name one of the backups in ${backup}; the newest is ${join(backup, newest)}`,
+      );
     throw new Error(`${backup} is not a readable backup: ${cause.message}`, { cause });
   });
   if (resolve(backup) === resolve(target)) throw new Error(`${target} is the backup itself`);

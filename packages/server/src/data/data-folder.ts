@@ -93,7 +93,7 @@ export async function fillFolder(
   replace: boolean,
   fill: (staging: string) => Promise<void>,
 ): Promise<void> {
-  await mkdir(path, { recursive: true, mode: 0o700 });
+  await makeFolder(path);
   const disk = await NodeDisk.open(path);
   const staging = join(path, stagingName);
   const unlock = await disk.lock();
@@ -120,6 +120,13 @@ export async function fillFolder(
   } finally {
     unlock();
   }
+}
+
+/** Creates a private folder, unless it exists. */
+export async function makeFolder(path: string): Promise<void> {
+  await mkdir(path, { recursive: true, mode: 0o700 }).catch(cause => {
+    throw cause.code === 'EEXIST' ? new Error(`${path} is a file, not a folder`, { cause }) : cause;
+  });
 }
 
 /** Completes a copy of several homes' folders. */

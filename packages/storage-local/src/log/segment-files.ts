@@ -44,7 +44,7 @@ export async function openSegments(
       // Only the newest file can be a spare.
       if (unused.length > 0 && (segment !== null || list.has(name))) {
         await segment?.file.close();
-        throw damage(disk.name, unused[0], 0, 'no header of a segment');
+        throw damage(disk.name, unused[0], 0, "the file's header is damaged or missing");
       }
       if (segment === null) continue;
       begun.push(segment);
@@ -90,7 +90,7 @@ export async function readSegments(
       const content = space.subarray(0, length);
       const { end, durableEnd } = measure(disk, content, place, next);
       if (end < (list.find(place.name, place.salt)?.end ?? 0)) {
-        throw damage(disk.name, place.name, end, 'no good record where one was written');
+        throw damage(disk.name, place.name, end, 'a record is damaged or missing');
       }
       const segment = new Segment(place, end);
       set.segments.push(segment);
@@ -121,7 +121,7 @@ function measure(
 ): Extent {
   const extent = measureSegment(content, salt, next?.previousEnd ?? null);
   if (extent.damaged) {
-    throw damage(disk.name, name, extent.end, 'no good record where one was written');
+    throw damage(disk.name, name, extent.end, 'a record is damaged or missing');
   }
   if (next !== undefined && next.base !== base + extent.end) {
     throw damage(disk.name, next.name, 0, 'it does not follow the file before');
@@ -151,7 +151,7 @@ async function openSegment(disk: Disk, name: string, number: number): Promise<Be
     const header = decodeSegmentHeader(head.subarray(0, length));
     if (header !== null) return { name, number, file, size, ...header };
     if (!isUnused(await readBytes(disk, name)))
-      throw damage(disk.name, name, 0, 'no header of a segment');
+      throw damage(disk.name, name, 0, "the file's header is damaged or missing");
   } catch (error) {
     await file.close();
     throw error;

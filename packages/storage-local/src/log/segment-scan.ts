@@ -104,7 +104,7 @@ export function checkRecords(
   for (let at = 0; at < length; ) {
     const header = recordHeaderAt(bytes, at, salt);
     if (header === null || recordBodyAt(bytes, at, header) === null) {
-      throw damage(disk, name, offset + at, 'no good record where one was written');
+      throw damage(disk, name, offset + at, 'a record is damaged or missing');
     }
     at += RECORD_HEADER_BYTES + header.bodyBytes;
   }

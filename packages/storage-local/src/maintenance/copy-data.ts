@@ -42,14 +42,10 @@ export async function copyData(
         continue;
       }
       // A read that overlaps a write can look like damage, so only a second failure counts.
-      const bytes = contentOf(file) ?? contentOf(file);
-      if (bytes === null)
-        throw damage(
-          source,
-          name,
-          file.end,
-          'a record before that byte is unreadable; see godwit store repair',
-        );
+      let bytes = contentOf(file);
+      if (typeof bytes === 'number') bytes = contentOf(file);
+      if (typeof bytes === 'number')
+        throw damage(source, name, bytes, 'the data there is unreadable; see godwit store repair');
       if (bytes.length > 0) await write(name, bytes);
       result.copiedBytes += bytes.length;
     }
@@ -75,15 +71,17 @@ async function copyList(before: FileList, source: string, target: string): Promi
   if (copy.files.size > 0) await copy.save();
 }
 
-/** The file's bytes at the time of the snapshot; null if they are damaged. */
-function contentOf({ fd, header, end, isSealed }: SnapshotFile): Buffer | null {
+/** The file's bytes at the time of the snapshot, or the offset of their first damage. */
+function contentOf({ fd, header, end, isSealed }: SnapshotFile): Buffer | number {
   const bytes = readAt(fd, 0, isSealed ? end : fstatSync(fd).size);
   if (header === null) {
     const wasUnused = headerOf(fd) !== null || isUnused(bytes);
-    return wasUnused ? Buffer.alloc(0) : null;
+    return wasUnused ? Buffer.alloc(0) : 0;
   }
   const found = measureSegment(bytes, header.salt, isSealed ? end : null);
-  return found.damaged && found.end <= end ? null : bytes.subarray(0, Math.min(end, found.end));
+  return found.damaged && found.end <= end
+    ? found.end
+    : bytes.subarray(0, Math.min(end, found.end));
 }
 
 /** Links an earlier copy of a sealed file if it is whole. After any failure the caller copies. */

@@ -94,12 +94,13 @@ function problemsIn(
   base: number | null,
 ): DataProblem[] {
   if (state === 'missing') return [{ file, offset: 0, what: 'it is missing' }];
-  if (state === 'headless') return [{ file, offset: 0, what: 'no header of a segment' }];
+  if (state === 'headless')
+    return [{ file, offset: 0, what: "the file's header is damaged or missing" }];
   if (base !== null && base !== header.base)
     return [{ file, offset: 0, what: 'it does not follow the file before' }];
   return gaps
     .filter(({ at }) => at < end)
-    .map(({ at }) => ({ file, offset: at, what: 'no good record where one was written' }));
+    .map(({ at }) => ({ file, offset: at, what: 'a record is damaged or missing' }));
 }
 
 /** One buffer serves all files, which keeps the peak memory at one segment. */
