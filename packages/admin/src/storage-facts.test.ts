@@ -12,3 +12,8 @@ test('alarms advise a repair only for damaged data', () => {
     );
   }
 });
+
+test('the disk alarm names its threshold', () => {
+  const [{ message }] = storageAlarms({ folder: 'd', damage: [], almostFullPercent: 20 });
+  assert.match(message, /20% full.*256 MiB/);
+});

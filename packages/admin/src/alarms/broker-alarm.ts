@@ -98,7 +98,8 @@ const kinds: { readonly [Code in BrokerAlarmCode]: AlarmKind<Code> } = {
   'disk-almost-full': {
     name: 'disk',
     severity: 'warning',
-    message: ({ file, percent }) => `the disk of ${file} is ${percent}% full`,
+    message: ({ file, percent }) =>
+      `the disk of ${file} is ${percent}% full; the broker wants a tenth of it free (up to 5 GiB), and at least 256 MiB for each home`,
     nextStep: nextSteps.disk,
   },
   'drain-active': {
