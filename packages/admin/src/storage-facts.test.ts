@@ -2,12 +2,12 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { storageAlarms } from './storage-facts.ts';
 
-test('alarms advise a repair only for damage that is not set aside', () => {
+test('alarms demand a repair only for damage that is not set aside', () => {
   for (const isDataDamaged of [true, false]) {
     const backup = { folder: 'b', error: 'e', overdueSince: '2026', isDataDamaged };
     const alarms = storageAlarms({ folder: 'd', damage: [{ file: 'f', count: 1 }], backup });
     assert.deepEqual(
-      alarms.map(({ nextStep }) => nextStep?.includes('godwit store repair')),
+      alarms.map(({ nextStep }) => nextStep?.includes('needs a repair')),
       [false, isDataDamaged, isDataDamaged],
     );
   }

@@ -3,7 +3,7 @@ export { type Ban, type BanKind, type BanRequest, banKinds } from './admission/b
 export type { ConnectRules } from './admission/connect-rules.ts';
 export type { EntranceOptions, PublishDecided } from './admission/entrance.ts';
 export { customerOf } from './admission/ip-network.ts';
-export { readArchive, type Salvage } from './archive/archive-reader.ts';
+export { readArchive, readDamagedArchive, type Salvage } from './archive/archive-reader.ts';
 export type {
   ArchivedContent,
   ArchivedMessage,

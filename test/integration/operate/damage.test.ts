@@ -174,6 +174,36 @@ test('repair keeps the messages of streams and queues whose state file is gone',
   assert.equal((await site.items('/queues'))[0].waitingMessages, 3);
 });
 
+for (const [name, damage] of Object.entries({
+  'a zeroed sector': (file: string) => alter(file, bytes => bytes.fill(0, 3e6, 3e6 + 512)),
+  'a missing first file': (file: string) => rmSync(file),
+})) {
+  test(`repair fills the gap from ${name} with the messages of the accept log`, async t => {
+    const site = new Site(t);
+    const feeds = '[[streams]]\nname = "s"\nfilter = "t"\n[[queues]]\nname = "q"\nfilter = "t"';
+    const sent = Array.from({ length: 160 }, (_, n) => `${n}`.padEnd(250_000, '.'));
+    const backlogs = ['stream-s', 'queue-q'];
+    await site.start(storage + feeds);
+    const sender = await site.connect('sender');
+    for (const text of sent) await sender.publishAsync('t', text, { qos: 1 });
+    for (const one of backlogs)
+      await until(() => readdirSync(site.dataDir).includes(`${one}-00000002.log`));
+    await site.stop();
+    for (const one of backlogs) damage(join(site.dataDir, `${one}-00000001.log`));
+    const { saved } = await repairStore(site.dataDir, site.path('repaired'));
+    assert.equal(saved.backlog, 2 * sent.length);
+    await site.start(`[storage]\ndataDir = "@/repaired"\n${feeds}`);
+    for (const filter of ['$stream/s@offset:1', '$queue/q']) {
+      const reader = await site.connect(filter);
+      const seen: number[] = [];
+      reader.on('message', (_, payload) => seen.push(sent.indexOf(`${payload}`)));
+      await reader.subscribeAsync(filter, { qos: 1 });
+      await until(() => seen.at(-1) === sent.length - 1);
+      assert.deepEqual(seen, [...sent.keys()]);
+    }
+  });
+}
+
 test('a scheduled backup sets aside damage that nobody has read, and succeeds', async t => {
   const site = new Site(t);
   const queue = '[[queues]]\nname = "q"\nfilter = "t"';

@@ -18,7 +18,7 @@ const nextSteps: Readonly<Record<Exclude<AlarmName, 'queue'>, string>> = {
     'replace the file, or run "godwit setup --renew" if setup has made it; "godwit ctl certificates" has the details',
   cluster: 'run "godwit cluster status"',
   damage:
-    'check the disk; an earlier backup may have the lost messages; to accept the loss and end this alarm, delete the files named *.damaged beside that file',
+    'check the disk; "godwit store repair" may recover recent messages, and a backup older ones; to accept the loss and end this alarm, delete the files named *.damaged beside that file',
   disk: 'free some space, or lower the bytesMax of streams, queues and flows',
   drain: 'run "godwit ctl undrain" when the maintenance is over',
   file: 'correct the cause, and run "godwit ctl reload"',

@@ -33,6 +33,8 @@ import type {
   ArchivedTarget,
   ArchiveRecord,
 } from './archive-record.ts';
+import { LoggedBacklog } from './logged-backlog.ts';
+import { type ArchivedChunk, readStreamArchive } from './stream-archive.ts';
 
 /** What the accept log shows of the records that the tables have lost. */
 export interface Salvage {
@@ -70,7 +72,24 @@ export async function* readArchive(
   engine: Engine,
   salvage?: Salvage,
 ): AsyncGenerator<ArchiveRecord, void, undefined> {
+  yield* recordsOf(engine, new ArchiveReader(engine, salvage));
+}
+
+/** Like {@link readArchive}, and then all chunks. The accept log fills the gaps between them if it can. */
+export async function* readDamagedArchive(
+  engine: Engine,
+  salvage?: Salvage,
+): AsyncGenerator<ArchiveRecord | ArchivedChunk, void, undefined> {
   const reader = new ArchiveReader(engine, salvage);
+  yield* recordsOf(engine, reader);
+  const backlogs = new Map(reader.backlogs());
+  for await (const chunk of readStreamArchive(engine)) {
+    yield* backlogs.get(chunk.stream)?.before(chunk) ?? [];
+    yield chunk;
+  }
+}
+
+async function* recordsOf(engine: Engine, reader: ArchiveReader): AsyncGenerator<ArchiveRecord> {
   await reader.load();
   yield* reader.sessions();
   yield* reader.subscriptions();
@@ -193,6 +212,15 @@ class ArchiveReader {
       const { arrivedAtMs } = this.#view;
       const time = arrivedAtMs !== 0 && { arrivedAtMs };
       yield { kind: 'message', ...this.#content(packet), ...time, retain: packet.retain, targets };
+    }
+  }
+
+  /** What the log has of each reader's backlog, with the name of that backlog. */
+  *backlogs(): Generator<[string, LoggedBacklog]> {
+    for (const [number, { clientId, owner, mark }] of this.#found) {
+      if (owner !== readerOwner) continue;
+      const backlog = new LoggedBacklog(this.#engine.accepts, this.#held, number, mark.doneUpTo);
+      yield [readerKey(clientId).replace('/', '-'), backlog];
     }
   }
 

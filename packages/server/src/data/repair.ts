@@ -4,8 +4,7 @@ import { basename, dirname, join, resolve } from 'node:path';
 import {
   ArchiveWriter,
   homesFormat,
-  readArchive,
-  readStreamArchive,
+  readDamagedArchive,
   type Salvage,
   type ShareMap,
 } from '@godwit/broker';
@@ -181,15 +180,13 @@ async function rewrite(
   const writer = new ArchiveWriter(to);
   await from.start();
   await writer.start();
-  for (const records of [readArchive(from, salvage), readStreamArchive(from)]) {
-    for await (const record of records) {
-      try {
-        await writer.add(record);
-        onSaved(record);
-      } catch (error) {
-        if (!(error instanceof RangeError)) throw error;
-        lost.push(`a ${record.kind}: ${error.message}`);
-      }
+  for await (const record of readDamagedArchive(from, salvage)) {
+    try {
+      await writer.add(record);
+      onSaved(record);
+    } catch (error) {
+      if (!(error instanceof RangeError)) throw error;
+      lost.push(`a ${record.kind}: ${error.message}`);
     }
   }
   await writer.finish();
