@@ -1,5 +1,5 @@
 /**
- * Measures docs/internals/performance.md on the installed command, in about 25 minutes. The page
+ * Measures docs/internals/performance.md on the installed command, in about 40 minutes. The page
  * is updated after each step, so an aborted run keeps its finished tables.
  *
  *     npm run bench -- performance-page [STEP…] [--baseline FOLDER] [--quick]
