@@ -99,9 +99,11 @@ class MessageSpans implements FrameObserver {
       if (connection.version < 5) return;
       this.#view.read(bytes, header, bodyStart, end, connection.version);
       const publisher = carriedContext(this.#view);
-      if (publisher === undefined) return;
-      if (direction === 'received') this.#received(connection, publisher);
-      else this.#sent(connection, publisher);
+      if (publisher !== undefined) {
+        if (direction === 'received') this.#received(connection, publisher);
+        else this.#sent(connection, publisher);
+      }
+      this.#view.release();
     } else if (type === PacketType.puback || type === PacketType.pubrec) {
       const packetId = (bytes[bodyStart] << 8) | bytes[bodyStart + 1];
       const reasonCode = end - bodyStart > 2 ? bytes[bodyStart + 2] : 0;

@@ -21,7 +21,7 @@ const view = new PublishView();
 /** The parts of the packet at `bytes[start..end)`. Valid until the next call. */
 export function viewOf(bytes: Uint8Array, start = 0, end: number = bytes.length): PublishView {
   view.read(bytes, bytes[start], bodyStart(bytes, start), end, 5);
-  releaseSoon(view, bytes.length);
+  releaseSoon(view, end - start);
   return view;
 }
 
