@@ -27,6 +27,7 @@ export { Broker } from './broker.ts';
 export { type PublishRatePolicy, publishRatePolicies } from './connection/inbound-rate.ts';
 export type { DryRun } from './control/dry-run.ts';
 export {
+  backlogName,
   formatOfUser,
   homeOwner,
   homesFormat,

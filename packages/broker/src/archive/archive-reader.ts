@@ -15,6 +15,7 @@ import {
   readProgress,
 } from '../format/progress-mark.ts';
 import {
+  backlogName,
   homeOwner,
   readerKey,
   readerOwner,
@@ -220,7 +221,7 @@ class ArchiveReader {
     for (const [number, { clientId, owner, mark }] of this.#found) {
       if (owner !== readerOwner) continue;
       const backlog = new LoggedBacklog(this.#engine.accepts, this.#held, number, mark.doneUpTo);
-      yield [readerKey(clientId).replace('/', '-'), backlog];
+      yield [backlogName(readerKey(clientId)), backlog];
     }
   }
 

@@ -31,6 +31,11 @@ export function readerKey(clientId: string): string {
   return clientId.slice(1).split('/', 2).join('/');
 }
 
+/** The name under which the engine stores the backlog of the reader with this {@link readerKey}. */
+export function backlogName(key: string): string {
+  return key.replace('/', '-');
+}
+
 /** The data format that has queues for other homes. */
 export const homesFormat = 4;
 

@@ -9,7 +9,13 @@ import { EngineError, type Stream } from '@godwit/storage';
 import type { Durability } from '../durable/durability.ts';
 import { durableOf } from '../durable/durable-session.ts';
 import { storedMessageBytes } from '../durable/queue-quotas.ts';
-import { readerKey, readerOwner, readersFormat, settingsFormat } from '../format/session-record.ts';
+import {
+  backlogName,
+  readerKey,
+  readerOwner,
+  readersFormat,
+  settingsFormat,
+} from '../format/session-record.ts';
 import type { MemoryBudget } from '../load/memory-budget.ts';
 import type { QueueGate } from '../routing/queue-gate.ts';
 import type { Router } from '../routing/router.ts';
@@ -181,7 +187,7 @@ export class ReaderTable implements Readers {
   }
 
   #backlogOf(key: string): Promise<Stream> {
-    return this.#context.durability!.engine.streams!.open(key.replace('/', '-'), backlogFileBytes);
+    return this.#context.durability!.engine.streams!.open(backlogName(key), backlogFileBytes);
   }
 
   #add(key: string, session: Session, stream: Stream): Row {

@@ -1,10 +1,10 @@
 /** Watches a data directory for little free space, and for damaged parts that were set aside. */
-import { readdir, statfs } from 'node:fs/promises';
+import { statfs } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
 import type { StorageFacts } from '@godwit/admin';
 import { type Clock, sleep } from '@godwit/runtime';
 import type { Log } from '../log/log.ts';
-import { homeFolderPattern } from './home-folders.ts';
+import { homesIn } from './home-folders.ts';
 import { setAsideLosses } from './set-aside-losses.ts';
 
 const checkMs = 5000;
@@ -39,7 +39,7 @@ export class DiskWatch {
 
   async #check(): Promise<void> {
     const { folder, almostFullPercent: before } = this.facts;
-    const homes = ['.', ...(await readdir(folder)).filter(name => homeFolderPattern.test(name))];
+    const homes = await homesIn(folder);
     const losses = await setAsideLosses(folder);
     const damage = losses.map(({ file, count }) => ({ file: join(folder, file), count }));
     this.facts = { ...this.facts, damage };

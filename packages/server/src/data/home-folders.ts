@@ -5,6 +5,7 @@
  */
 
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
+import { readdir } from 'node:fs/promises';
 import { basename, dirname, join, resolve } from 'node:path';
 import { crc32 } from 'node:zlib';
 import { checkShareMap, type ShareMap } from '@godwit/broker';
@@ -97,4 +98,10 @@ export function parseMap(file: string): ShareMap {
 export function mapText(map: ShareMap): string {
   const checked = { version: map.version, checksum: crc32(JSON.stringify(map)) };
   return `${JSON.stringify({ ...map, checked })}\n`;
+}
+
+/** The homes that have a folder. */
+export async function homesIn(dataDir: string): Promise<string[]> {
+  const folders = (await readdir(dataDir)).filter(name => homeFolderPattern.test(name));
+  return ['0', ...folders.map(name => name.slice('home-'.length))];
 }

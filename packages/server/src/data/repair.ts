@@ -1,5 +1,4 @@
 /** Saves what is readable of damaged data, whichever file or folder is missing. */
-import { readdir } from 'node:fs/promises';
 import { basename, dirname, join, resolve } from 'node:path';
 import {
   ArchiveWriter,
@@ -16,6 +15,7 @@ import { addShareMap, fillFolder, hasData, readDisk, withEngine } from './data-f
 import {
   folderOf,
   homeFolderPattern,
+  homesIn,
   isDivided,
   isUnfinished,
   mapName,
@@ -90,12 +90,6 @@ function storedMap(source: string): ShareMap | null {
   } catch {
     return null;
   }
-}
-
-/** The homes that have a folder. */
-async function homesIn(source: string): Promise<string[]> {
-  const folders = (await readdir(source)).filter(name => homeFolderPattern.test(name));
-  return ['0', ...folders.map(name => name.slice('home-'.length))];
 }
 
 /** Gives the first home the bans, users and settings that it has lost, from another home's copies. */

@@ -2,11 +2,17 @@
  * Counts what a repair has saved, as the operator knows it. Sessions that the broker keeps for
  * itself are left out, and a user or a backlog's message that is stored twice counts once.
  */
-import { type ArchivedChunk, type ArchiveRecord, homeOwner, readerKey } from '@godwit/broker';
+import {
+  type ArchivedChunk,
+  type ArchiveRecord,
+  backlogName,
+  homeOwner,
+  readerKey,
+} from '@godwit/broker';
 
 export type SavedRecord = ArchiveRecord | ArchivedChunk;
 
-const backlogName = /^(flow|stream|queue|dead)-/;
+const backlogPattern = /^(flow|stream|queue|dead)-/;
 
 export class SavedCounter {
   readonly #counts: Record<string, number>;
@@ -37,7 +43,7 @@ export class SavedCounter {
     } else if (record.kind === 'session' && record.owner?.startsWith('\0')) {
       const { clientId, owner } = record;
       this.#ownSessions.add(clientId);
-      if (owner !== homeOwner) this.#backlogs.set(clientId, readerKey(clientId).replace('/', '-'));
+      if (owner !== homeOwner) this.#backlogs.set(clientId, backlogName(readerKey(clientId)));
     } else if ('key' in record) {
       const row = `${record.kind} ${record.key}`;
       if (!this.#rows.has(row)) this.#count(record.kind);
@@ -48,7 +54,7 @@ export class SavedCounter {
 
   #addLogged(clientId: string, number: number): void {
     const backlog = this.#backlogs.get(clientId);
-    if (backlog === undefined || !backlogName.test(backlog)) return;
+    if (backlog === undefined || !backlogPattern.test(backlog)) return;
     const ranges = this.#logged.get(backlog) ?? [];
     this.#logged.set(backlog, ranges);
     const last = ranges.at(-1);
@@ -59,7 +65,7 @@ export class SavedCounter {
 
   #addChunk({ stream, first, count }: ArchivedChunk): void {
     this.#count('chunk');
-    if (!backlogName.test(stream)) return;
+    if (!backlogPattern.test(stream)) return;
     let added = count;
     for (const range of this.#logged.get(stream) ?? [])
       added -= Math.max(0, Math.min(range.end, first + count) - Math.max(range.first, first));

@@ -2,13 +2,12 @@
 import { readdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { type Damage, damageIn } from '@godwit/storage-local';
-import { homeFolderPattern } from './home-folders.ts';
+import { folderOf, homesIn } from './home-folders.ts';
 
 /** One loss for each damaged file, whose path is relative to `dataDir`. */
 export async function setAsideLosses(dataDir: string): Promise<Damage[]> {
-  const homes = (await readdir(dataDir)).filter(name => homeFolderPattern.test(name));
   const lost = new Map<string, number>();
-  for (const home of ['.', ...homes]) {
+  for (const home of (await homesIn(dataDir)).map(folderOf)) {
     // A repair must get past a home whose folder is unreadable.
     const names = await readdir(join(dataDir, home)).catch(() => []);
     for (const { file, count } of names.flatMap(name => damageIn(name) ?? [])) {
