@@ -76,7 +76,10 @@ export async function* readArchive(
   yield* recordsOf(engine, new ArchiveReader(engine, salvage));
 }
 
-/** Like {@link readArchive}, and then all chunks. The accept log fills the gaps between them if it can. */
+/**
+ * Yields everything that a repair can save: the records of {@link readArchive}, and then the chunks
+ * of all backlogs. Lost chunks are rebuilt if the accept log still has their messages.
+ */
 export async function* readDamagedArchive(
   engine: Engine,
   salvage?: Salvage,
@@ -216,7 +219,7 @@ class ArchiveReader {
     }
   }
 
-  /** What the log has of each reader's backlog, with the name of that backlog. */
+  /** For each stream, queue and flow: the name of its backlog, and its messages in the accept log. */
   *backlogs(): Generator<[string, LoggedBacklog]> {
     for (const [number, { clientId, owner, mark }] of this.#found) {
       if (owner !== readerOwner) continue;

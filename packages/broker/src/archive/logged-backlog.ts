@@ -17,13 +17,13 @@ export class LoggedBacklog {
   readonly #log: AcceptLog;
   readonly #positions: readonly number[];
   readonly #session: number;
-  /** The index of the first position that has not been passed. */
+  /** The index in `#positions` of the next log entry to read. */
   #index = 0;
-  /** The number of the first message that no chunk has had. */
+  /** The message number at which the next chunk should begin if none is missing. */
   #next: number;
 
   /**
-   * @param positions those of all entries that have targets, in rising order
+   * @param positions the log positions of all entries that have receivers, in rising order
    * @param session the number of the session of the backlog's reader
    * @param doneUpTo the reader needs no message up to this number
    */
@@ -34,7 +34,10 @@ export class LoggedBacklog {
     this.#next = doneUpTo + 1;
   }
 
-  /** Yields chunks for the gap before a readable chunk. Call it for each of those, oldest first. */
+  /**
+   * Rebuilds the chunks that are missing directly before the given chunk.
+   * Call it for every undamaged chunk of the backlog, oldest first.
+   */
   async *before({ stream, first, count }: ArchivedChunk): AsyncGenerator<ArchivedChunk> {
     const messages: LoggedMessage[] = [];
     let bytes = 0;

@@ -145,7 +145,7 @@ export class EntryWriter {
     return end;
   }
 
-  /** Lets go of the last entry. */
+  /** Shrinks the buffer after a large entry, so that the memory can be freed. */
   release(): void {
     this.#reserve(0);
   }
@@ -337,7 +337,7 @@ export class EntryView {
     this.#hasMessage = false;
   }
 
-  /** Lets go of the last entry. */
+  /** Drops the references to the entry that was read last, so that its memory can be freed. */
   release(): void {
     this.message.release();
     this.#publish.release();

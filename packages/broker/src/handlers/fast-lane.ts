@@ -115,7 +115,7 @@ export class FastLane {
     this.#route = null;
   }
 
-  /** Lets go of the last message. */
+  /** Drops the references to the last message, so that its memory can be freed. */
   release(): void {
     this.#reader = new FrameReader(largeSlabBytes);
     this.#view.release();

@@ -116,7 +116,7 @@ export class PublishHandler {
     return this.#general(connection, view, target);
   }
 
-  /** Lets go of the last message. */
+  /** Drops the references to the last message, so that its memory can be freed. */
   release(): void {
     this.#view.release();
     this.#live.release();

@@ -68,7 +68,7 @@ export class Inspector {
     return this.#context.clock.ignoredDowntimeMs;
   }
 
-  /** The downtime that counted towards deadlines at the start. */
+  /** How long the broker was down before this run, as counted for expiry; 0 if that was implausible. */
   get countedDowntimeMs(): number {
     return this.#context.clock.countedDowntimeMs;
   }

@@ -253,7 +253,7 @@ export class Message implements PublishParts {
     this.#kept = null;
   }
 
-  /** Makes a reused message let go of its bytes and copies. */
+  /** Drops this reused object's references to its last message, so that the memory can be freed. */
   release(): void {
     this.forget();
     this.frames?.reset();

@@ -3,7 +3,7 @@
  * of them, so together they could keep a dozen large messages in memory.
  */
 
-/** A message of up to this size may stay, in bytes. */
+/** A reused object may keep a message of up to this many bytes in memory. */
 const keptBytesMax = 1024 * 1024;
 
 /** If the message is large, makes `reused` let go of it once the running code has returned. */

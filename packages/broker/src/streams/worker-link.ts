@@ -106,7 +106,7 @@ export class WorkerLink {
     if (this.#pulling === link) this.#pulling = null;
   }
 
-  /** Takes the offers out of their list, which stays in memory while the next pull waits. */
+  /** Gives each job to its worker. It empties `offers`, because V8 keeps that array during the next pull. */
   #handOut(link: number, offers: Offer[]): void {
     if (this.#link !== link) return;
     for (const offer of offers.splice(0)) this.workers.get(offer.worker)?.offered(offer);

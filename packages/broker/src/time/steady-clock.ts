@@ -19,7 +19,7 @@ export interface TimeAnchor {
 export class SteadyClock implements Clock {
   /** The downtime that the calendar showed at the start, if it was implausible; otherwise 0. */
   ignoredDowntimeMs = 0;
-  /** The downtime that counted towards deadlines at the start. */
+  /** How long the broker was down before this run, as counted for expiry; 0 if that was implausible. */
   countedDowntimeMs = 0;
   readonly #system: Clock;
   readonly #downtimeMsMax: number;

@@ -32,7 +32,7 @@ export interface RepairReport {
    */
   readonly saved: Record<string, number>;
   readonly lost: string[];
-  /** The places of the records in which a flipped bit was corrected. */
+  /** The file and byte offset of each record in which the repair corrected a flipped bit. */
   corrected?: string[];
   /** The number of lost bans, users and settings that another home still had, by table. */
   restored?: Record<string, number>;

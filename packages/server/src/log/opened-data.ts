@@ -1,4 +1,4 @@
-/** Logs what a start has found in the data directory, and how much downtime it has counted. */
+/** Logs the restored sessions and retained messages of a starting broker, and how long it was down. */
 import type { Broker } from '@godwit/broker';
 import type { Log } from './log.ts';
 

@@ -86,7 +86,7 @@ export class PeerDelivery {
     }
   }
 
-  /** Lets go of the last message. */
+  /** Drops the references to the last message, so that its memory can be freed. */
   release(): void {
     this.#reader = new FrameReader(packetBytesMax);
     this.#runReader = new FrameReader(packetBytesMax);
