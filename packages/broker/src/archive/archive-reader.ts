@@ -64,21 +64,18 @@ interface Found {
  * Yields the records of an engine that is started but not yet loaded. A session comes before every
  * record that names its client. Throws `EngineError`.
  *
- * @param salvage given if the tables have lost records; the reader counts in it
  * @example
  * await engine.start();
  * for await (const record of readArchive(engine)) console.log(record.kind);
  */
-export async function* readArchive(
-  engine: Engine,
-  salvage?: Salvage,
-): AsyncGenerator<ArchiveRecord, void, undefined> {
-  yield* recordsOf(engine, new ArchiveReader(engine, salvage));
+export async function* readArchive(engine: Engine): AsyncGenerator<ArchiveRecord, void, undefined> {
+  yield* recordsOf(engine, new ArchiveReader(engine));
 }
 
 /**
  * Yields everything that a repair can save: the records of {@link readArchive}, and then the chunks
  * of all backlogs. Lost chunks are rebuilt if the accept log still has their messages.
+ * @param salvage given if the tables have lost records; the reader counts in it
  */
 export async function* readDamagedArchive(
   engine: Engine,
