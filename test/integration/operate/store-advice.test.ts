@@ -51,6 +51,10 @@ test('verify and repair mention a loss that was set aside, until a restore undoe
   const loss = /audit-00000001\.log: up to 1 message .* set aside/;
   assert.match(await godwit(['store', 'verify', site.dataDir]), loss);
   assert.match((await repairStore(site.dataDir, site.path('repaired'))).lost.join(), loss);
+  await backupStore(site.dataDir, site.path('later'));
+  await restoreStore(site.path('restored'), site.path('later'), false);
+  for (const copy of ['later', 'restored'])
+    assert.match(await godwit(['store', 'verify', site.path(copy)]), loss);
   await restoreStore(site.dataDir, site.path('backup'), true);
   assert.equal(await godwit(['store', 'verify', site.dataDir, '--json']), '{"problems":[]}\n');
 });
@@ -79,6 +83,7 @@ test('backup and restore say what is wrong with a folder', async t => {
   const backups = [1, 2].map(n => site.path(`all/godwit-0000000${n}-2026-03-01T020000Z`));
   for (const backup of backups) await backupStore(site.dataDir, backup);
   await assert.rejects(restoreStore(site.dataDir, site.path('all'), true), /newest is .*00000002/);
+  await assert.rejects(restoreStore(site.path('all'), site.dataDir, true), /holds backups/);
   truncateSync(`${backups[0]}/state-00000001.log`, 70);
   await assert.rejects(restoreStore(site.dataDir, backups[0], true), /damaged at byte 32:/);
 });

@@ -1,10 +1,10 @@
 /** Backup and restore. Each fills its target as a whole and leaves its source unchanged. */
-import { lchown, readdir, stat } from 'node:fs/promises';
+import { lchown, readdir, stat, writeFile } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
-import { type CopiedData, copyData, type DataProblem } from '@godwit/storage-local';
+import { type CopiedData, copyData, type DataProblem, damageIn } from '@godwit/storage-local';
 import { hasManifest, manifestName, readManifest, writeManifest } from './backup-manifest.ts';
 import { backupsIn } from './backup-names.ts';
-import { addShareMap, fillFolder, readDisk } from './data-folder.ts';
+import { addShareMap, fillFolder, hasData, readDisk } from './data-folder.ts';
 import { homeFolders, readShareMap } from './home-folders.ts';
 import { DamageError, problemsOf } from './store.ts';
 
@@ -56,6 +56,8 @@ export async function restoreStore(
         `If you mean to overwrite the backup, delete its ${manifestName}`,
     );
   }
+  if (!hasManifest(backup) && (await holdsOnlyBackups(target)))
+    throw new Error(`${target} holds backups; name the data directory first`);
   await fillFolder(target, replace, async staging => {
     await copyHomes(backup, staging);
     const [problem] = await problemsOf(staging, await readManifest(backup));
@@ -64,9 +66,16 @@ export async function restoreStore(
   if (process.getuid?.() !== 0) return;
   const { uid, gid } = await stat(target);
   for (const name of await filesOf(target)) {
-    const isData = /^lock|^home-\d+|^(godwit|homes|about-files)\.json$|\.log$/.test(name);
+    const isData = /^lock|^home-\d+|^(godwit|homes|about-files)\.json$|\.(log|damaged)$/.test(name);
     if (isData) await lchown(join(target, name), uid, gid);
   }
+}
+
+/** Whether a folder has backups in it, and no data of its own. */
+async function holdsOnlyBackups(folder: string): Promise<boolean> {
+  // Filling the folder reports why it cannot be read.
+  const names = await readdir(folder).catch(() => []);
+  return names.some(name => hasManifest(join(folder, name))) && !(await hasData(folder));
 }
 
 function problemText(folder: string, { file, offset, what }: DataProblem): string {
@@ -81,6 +90,9 @@ async function copyHomes(source: string, target: string, earlier?: string): Prom
     throw new Error(`sessions are moving between the homes of ${source}; try again afterwards`);
   }
   await addShareMap(target, map);
+  // The name of a `*.damaged` file records a loss, which the copy has too. Its content is not needed.
+  for (const name of (await filesOf(source)).filter(damageIn))
+    await writeFile(join(target, name), '', { mode: 0o600, flush: true });
   return copied;
 }
 
