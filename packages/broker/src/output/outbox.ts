@@ -37,6 +37,11 @@ export interface OutboxOwner {
 /** Bytes to write, and the memory to release afterwards. */
 interface Block {
   readonly bytes: Uint8Array;
+  /**
+   * The bytes that a tap sees when this block is written. It sees a split block whole, with the last
+   * part, so that it need not collect a copy for each slow client.
+   */
+  readonly tapped: Uint8Array;
   /** The slab to return to the pool, or null. */
   readonly slab: Uint8Array | null;
   readonly shared: SharedBlock | null;
@@ -93,6 +98,11 @@ export class Outbox {
    */
   get isOverrun(): boolean {
     return this.queuedBytes > 2 * this.#context.limits.outboundBytesMax;
+  }
+
+  /** The bytes that a tap has yet to see of what is queued. They may begin inside a packet. */
+  get untappedBytes(): number {
+    return (this.#blocks ?? []).reduce((sum, { tapped }) => sum + tapped.length, this.#length);
   }
 
   /** Whether `size` more bytes fit into the budget. */
@@ -248,7 +258,8 @@ export class Outbox {
     this.bytes = none;
     this.#length = 0;
     this.#context.outbound.add(ownBytes);
-    return { bytes: slab.subarray(0, ownBytes), slab, shared: null, ownBytes };
+    const bytes = slab.subarray(0, ownBytes);
+    return { bytes, tapped: bytes, slab, shared: null, ownBytes };
   }
 
   #closeBlock(): void {
@@ -263,10 +274,11 @@ export class Outbox {
     for (; bytes.length - at > writtenBytesMax; at += writtenBytesMax) {
       const part = bytes.subarray(at, at + writtenBytesMax);
       const ownBytes = slab === null ? 0 : writtenBytesMax;
-      this.#blocks.push({ bytes: part, slab: null, shared: null, ownBytes });
+      this.#blocks.push({ bytes: part, tapped: none, slab: null, shared: null, ownBytes });
     }
     const rest = at === 0 ? bytes : bytes.subarray(at);
-    this.#blocks.push({ bytes: rest, slab, shared, ownBytes: slab === null ? 0 : rest.length });
+    const ownBytes = slab === null ? 0 : rest.length;
+    this.#blocks.push({ bytes: rest, tapped: bytes, slab, shared, ownBytes });
   }
 
   /** Removes the blocks for the next write from `blocks`, which must be {@link #blocks}. */
@@ -286,7 +298,7 @@ export class Outbox {
   #write(block: Block): void {
     const { bytes } = block;
     this.#context.metrics.bytesSent += bytes.length;
-    this.#owner.tap?.sent(bytes);
+    this.#owner.tap?.sent(block.tapped);
     // A closure per write: a lasting one would add a tenth to an idle client's memory.
     this.#stream.write(bytes, () => this.#written(block));
   }

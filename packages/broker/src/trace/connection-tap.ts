@@ -24,11 +24,14 @@ export interface TapOwner {
 }
 
 const packetBytesMax = 268_435_460;
+const nothing = new Uint8Array(0);
 
 export class ConnectionTap implements ObservedConnection, PacketTap {
   readonly #connection: Connection;
   readonly #owner: TapOwner;
   readonly #sent: FrameReader;
+  /** Outgoing bytes that were queued before the tap was attached, and may begin inside a packet. */
+  #bytesToSkip: number;
   /** The Topic Aliases that were set since the tap was attached. */
   readonly #topics: Readonly<Record<Direction, Map<number, string>>>;
 
@@ -36,6 +39,7 @@ export class ConnectionTap implements ObservedConnection, PacketTap {
     this.#connection = connection;
     this.#owner = owner;
     this.#sent = new FrameReader(packetBytesMax);
+    this.#bytesToSkip = connection.outbox.untappedBytes;
     this.#topics = { received: new Map(), sent: new Map() };
   }
 
@@ -56,10 +60,13 @@ export class ConnectionTap implements ObservedConnection, PacketTap {
   sent(bytes: Uint8Array): void {
     const reader = this.#sent;
     reader.version = this.#connection.version;
-    reader.push(bytes);
+    const skipped = Math.min(this.#bytesToSkip, bytes.length);
+    this.#bytesToSkip -= skipped;
+    reader.push(bytes.subarray(skipped));
     while (reader.next()) this.#see('sent', reader);
-    // Copy an incomplete packet, because its buffer will be reused.
-    reader.detach();
+    // Otherwise the reader would keep its last packet, however large, until the next one.
+    reader.release();
+    reader.bytes = nothing;
   }
 
   #see(direction: Direction, frame: FrameReader): void {

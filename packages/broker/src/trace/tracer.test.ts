@@ -1,5 +1,6 @@
 import { deepEqual, equal } from 'node:assert/strict';
 import { test } from 'node:test';
+import { type FrameReader, PacketType } from '@godwit/protocol';
 import { publishOf, subscribe, testBroker } from '../testing/test-broker.ts';
 import type { TracedPacket } from './trace-types.ts';
 
@@ -66,5 +67,50 @@ test('a trace of a topic follows it from one client to the other, by alias as we
       ['a', 'x/1', '0x00'],
       ['a', 'x/2', `${'z'.repeat(256)}… (44 bytes more)`],
     ],
+  );
+});
+
+for (const qos of [0, 1] as const) {
+  test(`a trace can start while a slow client is in the middle of a QoS ${qos} message`, async () => {
+    const { broker, connected, settle } = testBroker();
+    const slow = await connected({ clientId: 'slow' });
+    await subscribe(slow, 'x', { qos });
+    slow.stream.pause();
+    broker.publish('x', new Uint8Array(900_000), { qos });
+    await settle();
+    const seen: TracedPacket[] = [];
+    broker.tracer.start({}, packet => seen.push(packet));
+    slow.stream.resume();
+    equal((await slow.expect({ type: PacketType.publish })).payload.length, 900_000);
+    broker.publish('x', 'next', { qos });
+    await settle();
+    deepEqual(
+      seen.map(({ packet }) => packet.payload),
+      ['next'],
+    );
+  });
+}
+
+test('a trace keeps no copy of a large message for each subscriber', async () => {
+  const { broker, connected, settle } = testBroker();
+  const frames = new Set<FrameReader>();
+  const sizes: number[] = [];
+  broker.tracer.observe({
+    onFrame(_, direction, frame) {
+      if (direction === 'sent') frames.add(frame);
+      if (frame.header >> 4 === PacketType.publish) sizes.push(frame.end - frame.bodyStart);
+    },
+    onClosed() {},
+  });
+  const clients = [await connected({ clientId: 'a' }), await connected({ clientId: 'b' })];
+  for (const client of clients) await subscribe(client, 'x', { qos: 1 });
+  clients[1].stream.pause();
+  // All subscribers share a payload of more than 1 MiB.
+  broker.publish('x', new Uint8Array(2_000_000), { qos: 1 });
+  await settle();
+  deepEqual(sizes, [2_000_006]);
+  deepEqual(
+    Array.from(frames, frame => frame.bytes.length + frame.carriedBytes < 100),
+    [true, true],
   );
 });
