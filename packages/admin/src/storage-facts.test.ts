@@ -2,10 +2,12 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { storageAlarms } from './storage-facts.ts';
 
+const data = { folder: 'd', repairCommand: 'godwit store repair d e' };
+
 test('alarms demand a repair only for damage that is not set aside', () => {
   for (const isDataDamaged of [true, false]) {
     const backup = { folder: 'b', error: 'e', overdueSince: '2026', isDataDamaged };
-    const alarms = storageAlarms({ folder: 'd', damage: [{ file: 'f', count: 1 }], backup });
+    const alarms = storageAlarms({ ...data, damage: [{ file: 'f', count: 1 }], backup });
     assert.deepEqual(
       alarms.map(({ nextStep }) => nextStep?.includes('needs a repair')),
       [false, isDataDamaged, isDataDamaged],
@@ -14,6 +16,6 @@ test('alarms demand a repair only for damage that is not set aside', () => {
 });
 
 test('the disk alarm names its threshold', () => {
-  const [{ message }] = storageAlarms({ folder: 'd', damage: [], almostFullPercent: 20 });
+  const [{ message }] = storageAlarms({ ...data, damage: [], almostFullPercent: 20 });
   assert.match(message, /20% full.*256 MiB/);
 });

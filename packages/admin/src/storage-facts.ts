@@ -5,6 +5,8 @@ import { brokerAlarm } from './alarms/broker-alarm.ts';
 export interface StorageFacts {
   /** The data directory. */
   readonly folder: string;
+  /** The command line that repairs the data directory. */
+  readonly repairCommand: string;
   /** How full the disk is; undefined while it has enough room. */
   readonly almostFullPercent?: number | undefined;
   /** The files that had damaged parts set aside, and the messages lost from each. */
@@ -24,16 +26,17 @@ export interface StorageFacts {
 
 export function storageAlarms({
   folder,
+  repairCommand: command,
   almostFullPercent: percent,
   damage,
   backup,
 }: StorageFacts): Alarm[] {
-  const alarms = damage.map(facts => brokerAlarm('damage-set-aside', facts));
+  const alarms = damage.map(facts => brokerAlarm('damage-set-aside', { ...facts, command }));
   if (percent !== undefined)
     alarms.push(brokerAlarm('disk-almost-full', { file: folder, percent }));
   if (backup === undefined) return alarms;
   const { folder: file, error, overdueSince: time } = backup;
-  const facts = backup.isDataDamaged ? { file, state: 'damaged' } : { file };
+  const facts = backup.isDataDamaged ? { file, state: 'damaged', command } : { file };
   if (error !== undefined) alarms.push(brokerAlarm('backup-failed', { ...facts, error }));
   if (time !== undefined) alarms.push(brokerAlarm('backup-overdue', { ...facts, time }));
   return alarms;

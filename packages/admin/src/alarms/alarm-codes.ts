@@ -10,7 +10,7 @@ export const brokerAlarmFields = {
   'certificate-list-expiring': ['file', 'time'],
   'certificate-list-expired': ['file', 'time'],
   'certificate-list-not-yet-valid': ['file', 'time'],
-  'damage-set-aside': ['file', 'count'],
+  'damage-set-aside': ['file', 'count', 'command'],
   'disk-almost-full': ['file', 'percent'],
   'drain-active': [],
   'file-unusable': ['error'],

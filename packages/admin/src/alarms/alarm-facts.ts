@@ -38,6 +38,8 @@ export interface AlarmFields {
   readonly times: Readonly<Record<string, string>>;
   /** What to do if a node is lost for good. */
   readonly remedy: 'forget' | 'replace' | 'recover';
+  /** The command line that repairs the problem. */
+  readonly command: string;
   /** The underlying error, as text for people. */
   readonly error: string;
 }

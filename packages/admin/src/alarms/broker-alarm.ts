@@ -18,7 +18,7 @@ const nextSteps: Readonly<Record<Exclude<AlarmName, 'queue'>, string>> = {
     'replace the file, or run "godwit setup --renew" if setup has made it; "godwit ctl certificates" has the details',
   cluster: 'run "godwit cluster status"',
   damage:
-    'check the disk; "godwit store repair" may recover recent messages, and a backup older ones; to accept the loss and end this alarm, delete the files named *.damaged beside that file',
+    'check the disk; to accept the loss and end this alarm, delete the files named *.damaged beside that file',
   disk: 'free some space, or lower the bytesMax of streams, queues and flows',
   drain: 'run "godwit ctl undrain" when the maintenance is over',
   file: 'correct the cause, and run "godwit ctl reload"',
@@ -93,7 +93,8 @@ const kinds: { readonly [Code in BrokerAlarmCode]: AlarmKind<Code> } = {
     severity: 'warning',
     message: ({ file, count }) =>
       `${file} was damaged or missing, and up to ${count} ${count === 1 ? 'message is' : 'messages are'} lost`,
-    nextStep: nextSteps.damage,
+    nextStep: ({ command }) =>
+      `${nextSteps.damage}; to get messages back, ${stepToRepair(command)}`,
   },
   'disk-almost-full': {
     name: 'disk',
@@ -274,8 +275,12 @@ function retryJobs({ queue }: FactsWith<'queue'>): string {
   return `remove the cause that "godwit ctl dead --queue ${queue}" shows, and run "godwit ctl retry --queue ${queue}"`;
 }
 
-function stepForBackup({ state }: FactsWith<'file'>): string {
-  return state === 'damaged'
-    ? 'the data directory is damaged, and the next start needs a repair; stop the broker, and run "godwit store repair" or restore a backup'
+function stepForBackup({ command }: FactsWith<'file'>): string {
+  return command !== undefined
+    ? `the data directory is damaged, and the next start needs a repair; ${stepToRepair(command)}`
     : nextSteps.backup;
+}
+
+function stepToRepair(command: string): string {
+  return `stop the broker, and restore a backup or run: ${command}`;
 }

@@ -6,6 +6,7 @@ import { type Clock, sleep } from '@godwit/runtime';
 import type { Log } from '../log/log.ts';
 import { homesIn } from './home-folders.ts';
 import { setAsideLosses } from './set-aside-losses.ts';
+import { repairCommand } from './storage-error.ts';
 
 const checkMs = 5000;
 /** Each home's two logs take their room in files of 64 MiB. */
@@ -19,7 +20,7 @@ export class DiskWatch {
   readonly #stopping = new AbortController();
 
   constructor(dataDir: string, clock: Clock, log: Log) {
-    this.facts = { folder: resolve(dataDir), damage: [] };
+    this.facts = { folder: resolve(dataDir), repairCommand: repairCommand(dataDir), damage: [] };
     this.#log = log;
     void this.#run(clock);
   }

@@ -14,10 +14,15 @@ export class StorageError extends Error {
   }
 }
 
-/** Names the command that repairs a data directory. */
+/** Tells the operator how to get damaged data working again. */
 export function repairAdvice(dataDir: string): string {
+  return `restore a backup, or run: ${repairCommand(dataDir)}`;
+}
+
+/** The command line that repairs a data directory. */
+export function repairCommand(dataDir: string): string {
   const path = resolve(dataDir);
-  return `restore a backup, or run: godwit store repair ${quoted(path)} ${quoted(`${path}.repaired`)}`;
+  return `godwit store repair ${quoted(path)} ${quoted(`${path}.repaired`)}`;
 }
 
 function quoted(path: string): string {
