@@ -1,7 +1,8 @@
 export { backupStore, restoreStore } from './data/backup.ts';
 export { hasManifest } from './data/backup-manifest.ts';
 export { NotEmptyError } from './data/data-folder.ts';
-export { type RepairReport, repairStore } from './data/repair.ts';
+export { repairStore } from './data/repair.ts';
+export type { RepairReport } from './data/repair-report.ts';
 export { setAsideLosses, setAsideText } from './data/set-aside-losses.ts';
 export {
   compactStore,

@@ -77,9 +77,13 @@ for (const homes of [1, 2]) {
         [1, skipped],
       );
       assert.match(alarms[1].message, /was damaged or missing, and up to 20 messages are lost$/);
+      assert.match(alarms[1].nextStep, /stop the broker.*godwit store repair \S+ \S+\.repaired$/);
     });
     await site.stop();
     await verifyStore(site.dataDir);
+    const { lost, recovered } = await repairStore(site.dataDir, site.path('repaired'));
+    assert.match(`${lost}`, /^audit-00000001\.log: up to 1 message [^,]+$/);
+    assert.deepEqual(recovered, ['stream-s-00000001.log: 20 messages taken from the accept log']);
   });
 
   test(`with ${homes} homes, damage in any other file stops the start and names the repair`, {
@@ -190,8 +194,8 @@ for (const [name, damage] of Object.entries({
       await until(() => readdirSync(site.dataDir).includes(`${one}-00000002.log`));
     await site.stop();
     for (const one of backlogs) damage(join(site.dataDir, `${one}-00000001.log`));
-    const { saved } = await repairStore(site.dataDir, site.path('repaired'));
-    assert.equal(saved.backlog, 2 * sent.length);
+    const { saved, lost, recovered } = await repairStore(site.dataDir, site.path('repaired'));
+    assert.deepEqual([saved.backlog, lost, recovered?.length], [2 * sent.length, [], 2]);
     await site.start(`[storage]\ndataDir = "@/repaired"\n${feeds}`);
     for (const filter of ['$stream/s@offset:1', '$queue/q']) {
       const reader = await site.connect(filter);
@@ -203,6 +207,27 @@ for (const [name, damage] of Object.entries({
     }
   });
 }
+
+test('repair counts finished jobs neither as saved nor as lost', async t => {
+  const site = new Site(t);
+  await site.start(`${storage}[[queues]]\nname = "q"\nfilter = "t"`);
+  const sender = await site.connect('sender');
+  for (let n = 0; n < 160; n += 1) await sender.publishAsync('t', Buffer.alloc(25e4), { qos: 1 });
+  await until(() => readdirSync(site.dataDir).includes('queue-q-00000002.log'));
+  for (const offset of [1, 3, 100]) await site.api(`/api/v1/queues/q/jobs/${offset}`, 'DELETE');
+  await site.stop();
+  alter(join(site.dataDir, 'queue-q-00000001.log'), bytes => bytes.fill(1, 4096, 4608));
+  const { saved, lost, recovered } = await repairStore(site.dataDir, site.path('repaired'));
+  assert.match(`${recovered}`, /: 2 messages taken from the accept log, 2 messages already/);
+  assert.deepEqual(lost, []);
+  assert.equal(saved.backlog, 157);
+  alter(join(site.dataDir, 'accept-00000001.log'), bytes => bytes.fill(1, 3e5, 3e5 + 512));
+  const worse = await repairStore(site.dataDir, site.path('worse'));
+  assert.match(`${worse.recovered}`, /: 1 message taken from the accept log, 2 messages already/);
+  assert.match(`${worse.lost}`, /queue-q-00000001\.log, byte \d+: 1 message$/);
+  await site.start('[storage]\ndataDir = "@/repaired"\n[[queues]]\nname = "q"\nfilter = "t"');
+  assert.equal((await site.items('/queues'))[0].waitingMessages, 157);
+});
 
 test('a scheduled backup sets aside damage that nobody has read, and succeeds', async t => {
   const site = new Site(t);

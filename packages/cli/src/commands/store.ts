@@ -132,6 +132,7 @@ async function repair(folder: string, target: string): Promise<number> {
   const report = await withProgress('repairing', repairStore(folder, target));
   for (const place of report.corrected ?? [])
     process.stdout.write(`corrected: ${place}: a flipped bit in this record\n`);
+  for (const place of report.recovered ?? []) process.stdout.write(`not lost: ${place}\n`);
   for (const loss of report.lost) process.stdout.write(`lost: ${loss}\n`);
   process.stdout.write(savedText(target, report));
   process.stderr.write(

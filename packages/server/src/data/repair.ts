@@ -21,22 +21,11 @@ import {
   mapName,
   parseMap,
 } from './home-folders.ts';
-import { SavedCounter, type SavedRecord } from './saved-counter.ts';
-import { setAsideLosses, setAsideText } from './set-aside-losses.ts';
+import { type RepairReport, reportHome } from './repair-report.ts';
+import { SavedBacklogs, type SavedRecord } from './saved-backlogs.ts';
+import { SavedCounter } from './saved-counter.ts';
+import { setAsideLosses } from './set-aside-losses.ts';
 import { ShareCensus } from './share-census.ts';
-
-export interface RepairReport {
-  /**
-   * The number of saved records, by kind. `message` counts the messages that wait for clients or
-   * for another home, and `backlog` those of streams, queues and flows.
-   */
-  readonly saved: Record<string, number>;
-  readonly lost: string[];
-  /** The file and byte offset of each record in which the repair corrected a flipped bit. */
-  corrected?: string[];
-  /** The number of lost bans, users and settings that another home still had, by table. */
-  restored?: Record<string, number>;
-}
 
 /** Saves everything readable in `source` into the new folder `target`. */
 export async function repairStore(source: string, target: string): Promise<RepairReport> {
@@ -49,10 +38,7 @@ export async function repairStore(source: string, target: string): Promise<Repai
     throw new Error(`${source} holds only one home's part of the data; use ${parent}`);
   }
   if (!isDivided(source)) await readDisk(source);
-  const report: RepairReport = {
-    saved: {},
-    lost: (await setAsideLosses(source)).map(setAsideText),
-  };
+  const report: RepairReport = { saved: {}, lost: [] };
   if (isUnfinished(source))
     report.lost.push('the data of a restore or import that has not finished');
   await fillFolder(target, false, async staging => {
@@ -142,23 +128,17 @@ async function repairHome(
   } else
     report.lost.push(`all data of home ${home}: ${join(source, folder)} has no readable files`);
   const salvage = { orphans: 0, retained: 0, readers: 0 };
+  const backlogs = new SavedBacklogs();
+  const note = (record: SavedRecord): void => {
+    backlogs.add(record);
+    onSaved(record);
+  };
   await withEngine(salvaged, from =>
     withEngine(join(staging, folder), to =>
-      rewrite(from, to, report, onSaved, hasLostState ? salvage : undefined),
+      rewrite(from, to, report, note, hasLostState ? salvage : undefined),
     ),
   );
-  const { orphans, retained, readers } = salvage;
-  for (const { file, offset, what, table, count = 0 } of losses) {
-    const place = `${join(folder, file)}, byte ${offset}`;
-    if (table === 'sessions') {
-      // The table's size is left out, because it includes the sessions that the broker keeps for itself.
-      const lost = count - readers;
-      if (lost > 0) report.lost.push(`${place}: ${lost} ${lost === 1 ? 'session' : 'sessions'}`);
-    } else if (table !== 'retained') report.lost.push(`${place}: ${what}`);
-    else if (count > retained) report.lost.push(`${place}: ${count - retained} retained messages`);
-  }
-  if (orphans > 0)
-    report.lost.push(`${orphans} queued messages, whose sessions are lost or had ended`);
+  reportHome(report, { folder, losses, setAside: await setAsideLosses(source), salvage, backlogs });
   await rm(salvaged, { recursive: true });
   return !hasLostState;
 }

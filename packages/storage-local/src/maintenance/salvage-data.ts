@@ -55,7 +55,8 @@ export async function salvageData(
     const lost = losses.flat();
     for (const [file, size] of sizes) {
       const { size: offset } = await stat(join(source.name, file)).catch(() => ({ size: 0 }));
-      if (offset >= size || lost.some(loss => loss.file === file)) continue;
+      if (offset >= size || lost.some(loss => loss.file === file && !loss.gap?.isSetAside))
+        continue;
       lost.push({ file, offset, what: `${size - offset} bytes are missing` });
     }
     return lost;
@@ -84,6 +85,7 @@ async function salvageLog(
     const { bytes, header } = found;
     losses.push(...lossesIn(log, found));
     if (log === LogName.state) for (const record of found.records) saved.add(log, record);
+    else if (log !== LogName.accept) losses.push(...setAsideIn(log, found));
     const records = found.records.map(({ bodyAt, body, sequence, count }) => {
       const record = bytes.subarray(bodyAt - RECORD_HEADER_BYTES, bodyAt + body.length);
       sealRecord(record, sequence, count, SEGMENT_HEADER_BYTES, header.salt);
@@ -132,8 +134,25 @@ function lossesIn(
       file,
       offset,
       count,
+      gap: { log, first },
       what: `${count} ${count === 1 ? 'message' : 'messages'}${marks}${cause}`,
     };
+  });
+}
+
+/** Finds the parts that the broker has set aside. A record without messages has replaced each. */
+function setAsideIn(
+  log: string,
+  { name: file, header, gaps, records }: ExaminedFile,
+): DataProblem[] {
+  return records.flatMap(({ bodyAt, sequence, count }, index) => {
+    const offset = bodyAt - RECORD_HEADER_BYTES;
+    // New damage directly before such a record counts the record's messages too.
+    if (count > 0 || gaps.some(({ end }) => end === offset)) return [];
+    const previous = records[index - 1];
+    const first = previous === undefined ? header.sequence : previous.sequence + previous.count;
+    const gap = { log, first, isSetAside: true };
+    return { file, offset, gap, count: sequence - first, what: 'a part that was set aside' };
   });
 }
 

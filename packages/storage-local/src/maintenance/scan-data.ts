@@ -23,6 +23,8 @@ export interface DataProblem {
   readonly count?: number;
   /** After a repair: the table that lacks `count` keys. */
   readonly table?: string;
+  /** After a repair: the log that lacks `count` messages, and the number of the first one. */
+  readonly gap?: { readonly log: string; readonly first: number; readonly isSetAside?: boolean };
 }
 
 /** A file of a log. */
