@@ -51,7 +51,7 @@ test('verify and repair mention a loss that was set aside, until a restore undoe
   const loss = /audit-00000001\.log: up to 1 message .* set aside/;
   assert.match(await godwit(['store', 'verify', site.dataDir]), loss);
   assert.match((await repairStore(site.dataDir, site.path('repaired'))).lost.join(), loss);
-  await backupStore(site.dataDir, site.path('later'));
+  assert.match(await godwit(['store', 'backup', site.dataDir, site.path('later')]), loss);
   await restoreStore(site.path('restored'), site.path('later'), false);
   for (const copy of ['later', 'restored'])
     assert.match(await godwit(['store', 'verify', site.path(copy)]), loss);

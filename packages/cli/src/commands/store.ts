@@ -114,6 +114,8 @@ async function backup(folder: string, target: string, { since, replace }: Values
   process.stdout.write(
     `${target} is verified: ${copiedBytes.toLocaleString('en')} bytes copied${shared}\n`,
   );
+  for (const loss of await setAsideLosses(target))
+    process.stdout.write(`lost earlier: ${setAsideText(loss)}\n`);
   return ExitCode.success;
 }
 
@@ -136,7 +138,8 @@ async function repair(folder: string, target: string): Promise<number> {
   for (const loss of report.lost) process.stdout.write(`lost: ${loss}\n`);
   process.stdout.write(savedText(target, report));
   process.stderr.write(
-    `godwit store: to use it, move ${folder} away and put ${target} in its place, with the same owner\n`,
+    `godwit store: to use it, move ${folder} away and put ${target} in its place, with the same owner\n` +
+      'godwit store: if you have flows, they then stay paused until you run "godwit ctl flows continue"\n',
   );
   return report.lost.length === 0 ? ExitCode.success : ExitCode.failure;
 }

@@ -19,5 +19,5 @@ export async function setAsideLosses(dataDir: string): Promise<Damage[]> {
 }
 
 export function setAsideText({ file, count }: Damage): string {
-  return `${file}: up to ${count} ${count === 1 ? 'message' : 'messages'} in a damaged part that the broker has set aside`;
+  return `${file}: up to ${count} ${count === 1 ? 'message' : 'messages'} in a damaged part that the broker has set aside (delivered messages count too)`;
 }
