@@ -18,7 +18,8 @@ test('a Program gives its lines, its output and its exit code', async () => {
 });
 
 test('a Program that cannot start says why', async () => {
-  match((await new Program('no-such-program', []).ended).message, /ENOENT/);
+  // A bare name would fail with EACCES if the PATH has a folder that this user cannot enter.
+  match((await new Program('./no-such-program', []).ended).message, /ENOENT/);
 });
 
 test('eventually waits for no error, and until for a truthy value', async () => {
