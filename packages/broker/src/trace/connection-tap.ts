@@ -30,7 +30,7 @@ export class ConnectionTap implements ObservedConnection, PacketTap {
   readonly #connection: Connection;
   readonly #owner: TapOwner;
   readonly #sent: FrameReader;
-  /** Outgoing bytes that were queued before the tap was attached, and may begin inside a packet. */
+  /** Bytes queued before tracing began. They are not parsed, because they may start inside a packet. */
   #bytesToSkip: number;
   /** The Topic Aliases that were set since the tap was attached. */
   readonly #topics: Readonly<Record<Direction, Map<number, string>>>;

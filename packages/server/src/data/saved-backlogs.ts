@@ -13,7 +13,7 @@ export type SavedRecord = ArchiveRecord | ArchivedChunk;
 type Range = [first: number, end: number];
 
 interface Backlog {
-  /** The ranges can overlap, because a message can be in the accept log and in a chunk. */
+  /** The saved messages. Ranges overlap where both the accept log and a chunk have a message. */
   readonly stored: Range[];
   /** The messages that are delivered, finished or past their retention. */
   readonly done: Range[];
@@ -50,7 +50,10 @@ export class SavedBacklogs {
       .reduce((sum, name) => sum + this.count(name, 0, Infinity).saved, 0);
   }
 
-  /** Counts how many of the `count` messages from `first` on are done, and how many others are saved. */
+  /**
+   * Counts the messages in one range of a backlog's numbers.
+   * @returns `done`, the messages that nobody needs any more, and `saved`, the needed ones that survive
+   */
   count(name: string, first: number, count: number): { saved: number; done: number } {
     const backlog = this.#backlog(name);
     const done = covered(backlog.done, first, first + count);

@@ -18,7 +18,7 @@ export class SavedCounter {
     this.#counts = counts;
   }
 
-  /** Counts a saved record. For each home, add the sessions first. */
+  /** Counts a saved record. A session must be added before its subscriptions and messages. */
   add(record: SavedRecord): void {
     if (record.kind === 'message') {
       if (record.targets.some(({ clientId }) => !this.#readers.has(clientId)))

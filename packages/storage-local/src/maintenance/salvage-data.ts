@@ -140,7 +140,7 @@ function lossesIn(
   });
 }
 
-/** Finds the parts that the broker has set aside. A record without messages has replaced each. */
+/** Finds the damage that the broker set aside earlier, by the empty records left in its place. */
 function setAsideIn(
   log: string,
   { name: file, header, gaps, records }: ExaminedFile,

@@ -23,7 +23,7 @@ export interface DataProblem {
   readonly count?: number;
   /** After a repair: the table that lacks `count` keys. */
   readonly table?: string;
-  /** After a repair: the log that lacks `count` messages, and the number of the first one. */
+  /** Set by a repair: the log that has lost messages, and the number of the first lost message. */
   readonly gap?: { readonly log: string; readonly first: number; readonly isSetAside?: boolean };
 }
 
