@@ -37,17 +37,19 @@ const studies: readonly Study[] = [
   queues,
   tlsStorm,
 ];
-/** Each file in `features` is a program that measures one feature. */
-const features: readonly string[] = readdirSync(new URL('features', import.meta.url))
-  .filter(file => file.endsWith('.ts'))
-  .map(file => basename(file, '.ts'));
+/** Each file below `features` is a program that measures one feature. These are their paths by name. */
+const features: ReadonlyMap<string, string> = new Map(
+  readdirSync(new URL('features', import.meta.url), { recursive: true, encoding: 'utf8' })
+    .filter(file => file.endsWith('.ts'))
+    .map(file => [basename(file, '.ts'), file]),
+);
 
 const usage = `Usage: npm run bench -- [scenario or study…] [options]
        npm run bench -- feature [arguments]
        npm run bench -- performance-page [step…] [--baseline <folder>] [--quick]
 
 Features; the head of each file in bench/features names its arguments:
-  ${features.join('\n  ')}
+  ${[...features.keys()].sort().join('\n  ')}
 
 Scenarios, all of them by default:
 ${scenarios.map(({ name, title }) => `  ${name.padEnd(21)}${title}`).join('\n')}
@@ -194,9 +196,9 @@ async function runSuite(args: readonly string[]): Promise<void> {
 for (const signal of ['SIGINT', 'SIGTERM']) process.once(signal, () => process.exit(1));
 
 const [name = ''] = process.argv.slice(2);
-if (features.includes(name)) {
+if (features.has(name)) {
   process.argv.splice(2, 1);
-  await import(`./features/${name}.ts`);
+  await import(`./features/${features.get(name)}`);
 } else if (name === 'performance-page') {
   process.argv.splice(2, 1);
   await import('./suite/performance-page.ts');

@@ -39,6 +39,7 @@ ENV GODWIT_START_CLOSED=true
 ENV GODWIT_CONTROL_CHARACTERS=refuse
 # /dev/shm is writable in a read-only container.
 ENV GODWIT_HEARTBEAT_FILE=/dev/shm/godwit-heartbeat
-HEALTHCHECK --interval=30s --timeout=10s --start-period=300s \
+# The start period covers the recovery of a large data directory, and ends with the first heartbeat.
+HEALTHCHECK --interval=30s --timeout=10s --start-period=3600s \
   CMD find "$GODWIT_HEARTBEAT_FILE" -newermt '-30 seconds' | grep -q .
 ENTRYPOINT ["/opt/godwit/entrypoint.sh"]

@@ -11,6 +11,7 @@ import { parseArgs } from 'node:util';
 import { freePort } from '@godwit/testkit/free-port';
 import { natsProgram } from '../../test/system/cluster/nats-program.ts';
 import { startBroker } from '../suite/study.ts';
+import { startBareServer } from '../support/bare-server.ts';
 import { type RunningBroker, running, scratchFile } from '../support/broker-process.ts';
 import { godwit } from '../support/brokers.ts';
 import { commandIn, installedCommand } from '../support/installed.ts';
@@ -43,12 +44,6 @@ async function startNats(): Promise<RunningBroker> {
     `mqtt { listen: 127.0.0.1:${port} }`,
   ]);
   return running(natsProgram(), ['-c', config], port);
-}
-
-async function startBareServer(): Promise<RunningBroker> {
-  const port = await freePort();
-  const program = join(import.meta.dirname, '../support/synced-server.ts');
-  return running(process.execPath, [program, `${port}`, join(folder, 'bare')], port);
 }
 
 /** Returns a function that publishes a number of messages, with up to 1,000 in flight. */

@@ -44,10 +44,9 @@ function suite(
 
 /** The arguments of each step, by the name of its result. The most important steps come first. */
 const steps: Readonly<Record<string, readonly string[]>> = {
-  features: [
-    ...suite('v5-1k v5-20k v5-bulk house house-kilobyte', `all-on,${peers}`, 5),
-    ...baseline,
-  ],
+  'installed-house': ['installed-house', ...quick, ...baseline],
+  features: [...suite('v5-1k v5-20k v5-bulk', `all-on,${peers}`, 5), ...baseline],
+  house: [...suite('house house-kilobyte', 'all-on,mosquitto/tuned', 5, 2), ...baseline],
   'durable-publisher': ['durable-publisher', ...quick, ...baseline],
   everyday: [...suite('kilobyte pairs-unbatched qos1-durable pairs qos1', peers, 5), ...baseline],
   fleet: [

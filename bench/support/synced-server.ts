@@ -1,32 +1,64 @@
 /**
- * The least that a Node program can do for a durable publisher without waiting for the disk on its
- * event loop: one synced write for each PUBLISH, then PUBACK. It knows only what `RawClient` sends.
+ * The least that a Node program can do to store messages without waiting for the disk on its event
+ * loop. A retained message costs one write. A QoS 1 message costs one synced write before its PUBACK.
+ * Messages go on to the last subscriber. Without a subscriber, QoS 0 is echoed to its sender.
+ * The server knows only the MQTT 3.1.1 that the benchmarks send, in whole packets below 16 KiB.
  *
  *     node bench/support/synced-server.ts PORT FILE
  */
-import { constants, openSync, write, writeFileSync } from 'node:fs';
-import { createServer } from 'node:net';
+import { constants, fdatasyncSync, openSync, write, writeSync } from 'node:fs';
+import { createServer, type Socket } from 'node:net';
 
 const [port, path] = process.argv.slice(2);
-writeFileSync(path, Buffer.alloc(8 * 1024 * 1024), { flush: true });
-const file = openSync(path, constants.O_WRONLY | constants.O_DSYNC);
-/** CONNACK and SUBACK, by the first byte of the request. */
-const answers = new Map([
-  [0x10, Uint8Array.of(0x20, 2, 0, 0)],
-  [0x82, Uint8Array.of(0x90, 3, 0, 1, 1)],
-]);
+const fileBytes = 8 * 1024 * 1024;
+const file = openSync(path, 'w');
+// Larger writes would become larger units of the page cache, which make each small write dearer.
+const page = Buffer.alloc(4096);
+for (let at = 0; at < fileBytes; at += page.length) writeSync(file, page);
+fdatasyncSync(file);
+const syncingFile = openSync(path, constants.O_WRONLY | constants.O_DSYNC);
 let end = 0;
+let subscriber: Socket | undefined;
+
+function store(fd: number, packet: Buffer, then?: () => void): void {
+  if (end + packet.length > fileBytes) end = 0;
+  write(fd, packet, 0, packet.length, end, error => {
+    if (error) throw error;
+    then?.();
+  });
+  end += packet.length;
+}
+
+function publish(socket: Socket, packet: Buffer, bodyAt: number): void {
+  if (packet[0] & 2) {
+    const idAt = bodyAt + 2 + packet.readUInt16BE(bodyAt);
+    store(syncingFile, packet, () => {
+      socket.write(Uint8Array.of(0x40, 2, packet[idAt], packet[idAt + 1]));
+      if (subscriber?.writable) subscriber.write(packet);
+    });
+    return;
+  }
+  (subscriber ?? socket).write(packet);
+  if (packet[0] & 1) store(file, packet);
+}
+
+function handle(socket: Socket, packet: Buffer, bodyAt: number): void {
+  if (packet[0] >> 4 === 3) publish(socket, packet, bodyAt);
+  else if (packet[0] === 0x10) socket.write(Uint8Array.of(0x20, 2, 0, 0));
+  else if (packet[0] === 0x82) {
+    subscriber = socket;
+    socket.write(Uint8Array.of(0x90, 3, packet[bodyAt], packet[bodyAt + 1], 1));
+  }
+}
 
 createServer({ noDelay: true }, socket => {
   socket.on('error', () => {});
-  socket.on('data', (packet: Buffer) => {
-    const answer = answers.get(packet[0]);
-    if (answer !== undefined) return void socket.write(answer);
-    const idAt = 4 + packet.readUInt16BE(2);
-    write(file, packet, 0, packet.length, end, error => {
-      if (error) throw error;
-      socket.write(Uint8Array.of(0x40, 2, packet[idAt], packet[idAt + 1]));
-    });
-    end += packet.length;
+  socket.on('data', (chunk: Buffer) => {
+    for (let at = 0; at < chunk.length; ) {
+      const isLong = chunk[at + 1] > 127;
+      const size = isLong ? 3 + (chunk[at + 1] & 127) + 128 * chunk[at + 2] : 2 + chunk[at + 1];
+      handle(socket, size === chunk.length ? chunk : chunk.subarray(at, at + size), isLong ? 3 : 2);
+      at += size;
+    }
   });
 }).listen(Number(port), '127.0.0.1');

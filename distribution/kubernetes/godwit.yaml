@@ -102,7 +102,7 @@ spec:
               command:
                 - sh
                 - -c
-                - if [ -e "$GODWIT_HEARTBEAT_FILE" ]; then find "$GODWIT_HEARTBEAT_FILE" -newermt '-4 seconds' | grep -q .; else godwit probe mqtt://127.0.0.1:1883 --refused-ok; fi
+                - if [ -e "$GODWIT_HEARTBEAT_FILE" ]; then find "$GODWIT_HEARTBEAT_FILE" -newermt '-4 seconds' | grep -q .; else exec godwit probe mqtt://127.0.0.1:1883 --refused-ok; fi
             initialDelaySeconds: 5
             periodSeconds: 5
             timeoutSeconds: 10
@@ -112,7 +112,7 @@ spec:
               command:
                 - sh
                 - -c
-                - if [ -e "$GODWIT_HEARTBEAT_FILE" ]; then find "$GODWIT_HEARTBEAT_FILE" -newermt '-30 seconds' | grep -q .; else godwit probe mqtt://127.0.0.1:1883 --refused-ok; fi
+                - if [ -e "$GODWIT_HEARTBEAT_FILE" ]; then find "$GODWIT_HEARTBEAT_FILE" -newermt '-30 seconds' | grep -q .; else exec godwit probe mqtt://127.0.0.1:1883 --refused-ok; fi
             periodSeconds: 20
             timeoutSeconds: 15
           resources:

@@ -18,6 +18,12 @@ export type Observer = Pick<Hooks, 'onConnect' | 'onDisconnect' | 'onSubscribe' 
 
 /** The users that can be managed while the server runs. */
 export interface UserDirectory {
+  /** The number of stored users. */
+  readonly size?: number;
+  /** The most users that can be stored. */
+  readonly sizeMax?: number;
+  /** False if no user has a certificate or an old password. */
+  readonly hasEnds?: boolean;
   /** The users with their password hashes, for copies on other homes. */
   readonly records?: SharedTable;
   list(): Generator<UserInfo, void, undefined>;

@@ -1,7 +1,7 @@
 /** The API's answers about flows, streams, queues, schemas and stored settings. */
 import type { PayloadSchema, StoredMessage } from '@godwit/broker';
 import type { FlowInfo } from './flow-control.ts';
-import type { RuleImpact, SettingDocument } from './setting-store.ts';
+import type { RuleImpact, SettingDocument, SettingOutcome } from './setting-store.ts';
 
 /** The origin of a flow, stream, queue or schema. */
 export interface StoredAnswer {
@@ -19,6 +19,11 @@ export interface ChangeAnswer {
   /** Sentences about the users whom a rule set cannot bind. */
   readonly warnings?: readonly string[];
   readonly missingHomes?: readonly number[];
+}
+
+/** The answer to a change of stored settings, with what has become of each. */
+export interface SettingsAnswer extends ChangeAnswer {
+  readonly changes: readonly SettingOutcome[];
 }
 
 type RuleKey = 'to' | 'each' | 'when' | 'payload' | 'key' | 'changed';

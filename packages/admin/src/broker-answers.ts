@@ -60,6 +60,30 @@ export interface HomeAnswer {
   readonly peerBacklog: number;
 }
 
+export interface DrainAnswer {
+  /** Null for a single broker. */
+  readonly node: string | null;
+  readonly isDraining: boolean;
+  readonly clients: number;
+  /** The number of clients that are still to be disconnected. */
+  readonly pending: number;
+}
+
+export interface MetricAnswer {
+  readonly name: string;
+  readonly type: 'counter' | 'gauge' | 'histogram';
+  readonly help: string;
+  readonly values: readonly {
+    readonly labels: Readonly<Record<string, string>>;
+    readonly value: number;
+  }[];
+  readonly histogram: {
+    readonly count: number;
+    readonly sum: number;
+    readonly buckets: readonly { readonly upTo: number; readonly count: number }[];
+  } | null;
+}
+
 export interface CertificateAnswer extends CertificateInfo, OfHome {
   readonly state: (typeof certificateStates)[number];
 }

@@ -13,6 +13,7 @@ export type {
   MessageAnswer,
   RuleSetSummary,
   SchemaAnswer,
+  SettingsAnswer,
   StoredAnswer,
 } from './answers.ts';
 export { View as AdminView } from './app/view.ts';
@@ -20,9 +21,11 @@ export type { AuditChange, AuditEntry } from './audit-entry.ts';
 export type {
   CertificateAnswer,
   ClientLimitAnswer,
+  DrainAnswer,
   HomeAnswer,
   LimitAnswer,
   MeAnswer,
+  MetricAnswer,
   RefusedAnswer,
   RetainedPreview,
   RetainedSummary,

@@ -19,7 +19,7 @@ import { ConnectionTable } from './lifecycle/connection-table.ts';
 import type { Drains } from './lifecycle/drains.ts';
 import { Lifecycle } from './lifecycle/lifecycle.ts';
 import type { Load } from './load/load-monitor.ts';
-import type { MemoryReport } from './load/memory-budget.ts';
+import type { MemoryReport, UserMemory } from './load/memory-budget.ts';
 import { MeshHome } from './mesh/mesh-home.ts';
 import type { MessageInit } from './message/encode-message.ts';
 import type { Latencies } from './metrics/latencies.ts';
@@ -380,6 +380,18 @@ export class Broker {
   reserveMemory(bytes: number): void {
     if (!(bytes >= 0)) throw new RangeError(`reserveMemory: got ${bytes}, expected 0 or more`);
     this.#context.memory.reserve(bytes);
+  }
+
+  /** Lets a store of users count against the memory budget. */
+  get userMemory(): UserMemory {
+    const { memory } = this.#context;
+    return {
+      roomBytes: isSmall => memory.roomBytes('users', isSmall),
+      set(bytes) {
+        memory.users = bytes;
+        memory.sample();
+      },
+    };
   }
 
   /** The broker's load, measured against `limits.loopDelayMaxMs` and `limits.memoryBytesMax`. */

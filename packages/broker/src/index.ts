@@ -94,7 +94,7 @@ export { type ClientTraffic, type TrafficQuery, trafficCounters } from './inspec
 export type { DrainOptions, Drains } from './lifecycle/drains.ts';
 export type { BrokerPhase } from './lifecycle/lifecycle.ts';
 export { type Load, type LoadState, loadStates } from './load/load-monitor.ts';
-export { connectionBytes, type MemoryReport } from './load/memory-budget.ts';
+export { connectionBytes, type MemoryReport, type UserMemory } from './load/memory-budget.ts';
 export type { MessageInit } from './message/encode-message.ts';
 export { Histogram } from './metrics/histogram.ts';
 export { Latencies } from './metrics/latencies.ts';
@@ -161,9 +161,12 @@ export {
 } from './settings/client-limits.ts';
 export { defaultFeatures, type Features } from './settings/features.ts';
 export {
+  brokerWideLimits,
   defaultLimits,
+  fitsTopicLimits,
   fixedLimits,
   type Limits,
+  limitCounters,
   limitRanges,
   optionalLimits,
 } from './settings/limits.ts';

@@ -217,6 +217,7 @@ function sample(
   const { garbage } = memory;
   memory.storedQueues = durability?.quotas.memoryBytes ?? 0;
   memory.sample();
+  memory.warnOfSmallHeap();
   const refused = memory.takeRefused();
   if (refused.length > 0)
     hookRunner.notify('onMemoryFull', null, () => hooks.onMemoryFull?.(refused));

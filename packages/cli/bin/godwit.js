@@ -16,6 +16,7 @@ await launch(
     source: () => import('../src/main.ts'),
     built: () => import('../dist/main.js'),
     isService: process.argv[2] === 'serve',
+    loadsData: process.argv[2] === 'store',
   },
   process.argv[2] === 'serve' ? serverOptions : [],
 );

@@ -25,6 +25,13 @@ suite('godwit config', () => {
     match((await godwit('config', 'reference').outcome).stdout, /^# inflightMax = 1024$/m);
   });
 
+  test('check warns of a stray percent sign in the password of the webhook', async () => {
+    await writeFile(file, 'admin.port = 0\nsys.alarmWebhook = "http://ada:100%@127.0.0.1/"\n');
+    const { code, stderr } = await godwit('config', 'check', file).outcome;
+    equal(code, 0);
+    match(stderr, /^warning: sys.alarmWebhook cannot be used: write "%" .* as %25\n$/);
+  });
+
   test('SIGHUP has a server read its file again; one with faults changes nothing', async t => {
     const fixture = new Fixture(t);
     await writeFile(file, '[[listeners]]\nport = 0\n[limits]\ninflightMax = 5\n');

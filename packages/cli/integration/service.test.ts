@@ -50,7 +50,7 @@ async function manager(
       const word: string = JSON.parse(value);
       if (word.startsWith(expected)) return;
       // systemd-notify sends BARRIER to wait until its message has been read.
-      match(word, /^(BARRIER=1|WATCHDOG=1)/, `instead of ${expected}`);
+      match(word, /^(BARRIER=1|WATCHDOG=1|STATUS=starting)/, `instead of ${expected}`);
     }
   };
 }
@@ -75,6 +75,7 @@ suite('under systemd', () => {
     const serving = fixture.spawn(process.execPath, [launcher, ...args.split(' ')], {
       env: environment,
     });
+    await says('STATUS=starting (0 s so far)\nEXTEND_TIMEOUT_USEC=');
     await says('READY=1\nSTATUS=listening on mqtt://127.0.0.1:');
     await says('WATCHDOG=1');
     serving.kill('SIGHUP');
@@ -143,7 +144,14 @@ const noProc = process.platform === 'linux' ? false : 'there is no /proc';
 
 test('a server gives Node options, unless its owner has', { skip: noProc }, async t => {
   const fixture = new Fixture(t);
-  const optionsOf = async (environment: Record<string, string>): Promise<string[]> => {
+  const optionsOf = async (options = '', gib = 2): Promise<string[]> => {
+    const machine = fixture.write(
+      'machine.cjs',
+      `process.constrainedMemory = require('os').totalmem = () => ${gib * 2 ** 30};
+      const fs = require('fs'), read = fs.readFileSync;
+      fs.readFileSync = (...args) => args[0] === '/proc/self/cgroup' ? '' : read(...args);`,
+    );
+    const environment = { NODE_OPTIONS: `--require "${machine}" ${options}` };
     const args = [launcher, 'serve', '--port', '0'];
     const serving = fixture.spawn(process.execPath, args, { env: environment });
     await urlOf(serving);
@@ -157,8 +165,10 @@ test('a server gives Node options, unless its owner has', { skip: noProc }, asyn
     '--initial-old-space-size=64',
     '--conditions=godwit-source',
   ];
-  deepEqual(await optionsOf({}), ours);
-  deepEqual(await optionsOf({ NODE_OPTIONS: '--max-semi-space-size=16' }), ours.slice(1));
+  deepEqual(await optionsOf(), ours);
+  deepEqual(await optionsOf('--max-semi-space-size=16'), ours.slice(1));
+  deepEqual(await optionsOf('', 16), [...ours, '--max-old-space-size=11264']);
+  deepEqual(await optionsOf('--max_old_space_size=500', 16), ours);
 });
 
 suite('godwit probe', () => {

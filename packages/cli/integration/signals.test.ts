@@ -1,11 +1,14 @@
-/** Signals that reach `godwit serve` while it starts and while it runs. */
+/** Signals that reach `godwit` while it starts and while it runs. */
 import { doesNotMatch, equal } from 'node:assert/strict';
-import { execFileSync } from 'node:child_process';
+import { execFileSync, spawnSync } from 'node:child_process';
+import { once } from 'node:events';
 import { open, rm, writeFile } from 'node:fs/promises';
+import { type AddressInfo, createServer } from 'node:net';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { Fixture } from '@godwit/testkit/fixture';
-import { godwit } from './harness.ts';
+import { run } from '@godwit/testkit/program';
+import { godwit, launcher } from './harness.ts';
 
 test('SIGHUP, SIGUSR1 and SIGUSR2 do no harm during the start', { timeout: 900_000 }, async t => {
   const fixture = new Fixture(t);
@@ -25,3 +28,25 @@ test('SIGHUP, SIGUSR1 and SIGUSR2 do no harm during the start', { timeout: 900_0
   equal(code, 0);
   doesNotMatch(stderr, /Debugger|inspector/);
 });
+
+const container = ['--map-root-user', '--pid', '--kill-child'];
+const skip = spawnSync('unshare', [...container, 'true']).status !== 0 && 'needs namespaces';
+
+for (const [signal, code] of [
+  ['SIGINT', 130],
+  ['SIGTERM', 143],
+] as const) {
+  test(`${signal} ends a waiting command that is a container's first process`, {
+    skip,
+  }, async t => {
+    const fixture = new Fixture(t);
+    const silent = fixture.own(createServer(socket => socket.on('error', () => {}).resume()));
+    await once(silent.listen(0, '127.0.0.1'), 'listening');
+    const url = `mqtt://127.0.0.1:${(silent.address() as AddressInfo).port}`;
+    const probe = [process.execPath, launcher, 'probe', url, '--timeout', '60'];
+    const unshare = fixture.spawn('unshare', [...container, ...probe]);
+    await once(silent, 'connection');
+    process.kill(Number(await run('pgrep', ['-P', `${unshare.process.pid}`])), signal);
+    equal((await unshare.outcome).code, code);
+  });
+}

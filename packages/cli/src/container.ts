@@ -1,5 +1,5 @@
 /** The part of `godwit serve` that the variables of the container image switch on. */
-import { rmSync, writeFileSync } from 'node:fs';
+import { rmSync, utimesSync, writeFileSync } from 'node:fs';
 import { systemClock } from '@godwit/runtime';
 import type { LoadedConfig, Server } from '@godwit/server';
 import { startHeartbeat } from './heartbeat.ts';
@@ -9,6 +9,21 @@ const firstUserHint =
   '(with -c only if that file does not exist yet), keep /etc/godwit in a volume, ' +
   'and restart with GODWIT__AUTHENTICATORS__0__TYPE=password and ' +
   'GODWIT__AUTHENTICATORS__0__FILE=/etc/godwit/users (with Helm, see "helm get notes RELEASE")';
+
+/**
+ * Leaves a heartbeat that is long past, so that probes fail until the broker serves. Without the
+ * file, the chart's probes would assume an older image and ask `/livez`, which answers much earlier.
+ */
+export function markStarting(): void {
+  const path = process.env.GODWIT_HEARTBEAT_FILE;
+  if (!path) return;
+  try {
+    writeFileSync(path, '', { flag: 'a' });
+    utimesSync(path, 0, 0);
+  } catch {
+    // `reportToContainer` logs the failure, once there is a log.
+  }
+}
 
 /** Logs how to add the first user if there is none, and starts the heartbeat. */
 export function reportToContainer(

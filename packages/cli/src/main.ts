@@ -111,6 +111,8 @@ export async function main(args: readonly string[]): Promise<number> {
     if ((error as NodeJS.ErrnoException).code !== 'EPIPE') throw error;
   });
   const [name = 'help', ...rest] = args;
+  // The launcher handles the signals of `serve`.
+  if (process.pid === 1 && name !== 'serve') exitOnStopSignals();
   if (['version', '--version', '-v', '-V'].includes(name)) return print(`godwit ${version()}\n`);
   if (['help', '--help', '-h'].includes(name)) {
     const isAboutCommand =
@@ -138,6 +140,15 @@ export async function checkArguments([name = '', ...rest]: readonly string[]): P
     entry.load(),
   ]);
   return runCommand({ parser, run: async () => ExitCode.success }, rest);
+}
+
+/** A container's first process ignores every signal without a handler, even Ctrl-C and `docker stop`. */
+function exitOnStopSignals(): void {
+  for (const [signal, code] of Object.entries({ SIGINT: 130, SIGTERM: 143 })) {
+    process.on(signal, () => {
+      if (process.listenerCount(signal) === 1) process.exit(code);
+    });
+  }
 }
 
 function entryOf(name: string): Entry | undefined {

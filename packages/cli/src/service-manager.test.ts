@@ -70,6 +70,31 @@ suite('ServiceManager', () => {
     equal(clock.timerCount, 0);
   });
 
+  test('extends the start timeout up to an hour', async () => {
+    const { manager, clock, words } = managed({ NOTIFY_SOCKET: '@n' });
+    manager.starting('starting');
+    for (let reports = 0; reports < 661; reports += 1) await clock.advance(5_000);
+    deepEqual(words.slice(660), [
+      'STATUS=starting (3300 s so far) EXTEND_TIMEOUT_USEC=300000000',
+      'STATUS=starting (3305 s so far)',
+    ]);
+  });
+
+  test('reports only the current step of the start, and none once it is ready', async () => {
+    const { manager, clock, words } = managed({ NOTIFY_SOCKET: '@n' });
+    manager.starting('waiting');
+    manager.starting('starting');
+    await clock.advance(5_000);
+    manager.ready('listening');
+    await clock.advance(60_000);
+    deepEqual(words, [
+      'STATUS=waiting (0 s so far) EXTEND_TIMEOUT_USEC=300000000',
+      'STATUS=starting (0 s so far) EXTEND_TIMEOUT_USEC=300000000',
+      'STATUS=starting (5 s so far) EXTEND_TIMEOUT_USEC=300000000',
+      'READY=1 STATUS=listening',
+    ]);
+  });
+
   test('is silent where nobody listens', async () => {
     for (const environment of [{}, { NOTIFY_SOCKET: '' }, { WATCHDOG_USEC: '4000000' }]) {
       const { manager, clock, words } = managed(environment);

@@ -20,6 +20,11 @@ export interface ServiceEnvironment {
 
 /** The longest that a timer can wait. */
 const intervalMsMax = 2_147_483_647;
+const startReportMs = 5_000;
+/** Each report during the start allows this much more time, since a slow disk can block the event loop. */
+const extensionMs = 300_000;
+/** No extension reaches beyond this time after the start. The chart's startup probe waits as long. */
+const startMsMax = 3_600_000;
 
 export class ServiceManager {
   readonly #isListening: boolean;
@@ -53,16 +58,24 @@ export class ServiceManager {
     this.#timer = null;
   }
 
-  /** Reports why the start takes long, and allows it `ms` from now, whatever the unit's timeout is. */
-  starting(status: string, ms: number): void {
-    this.#say(`STATUS=${status}`, `EXTEND_TIMEOUT_USEC=${Math.round(ms * 1000)}`);
+  /** Reports the current step of the start every few seconds, and extends the unit's start timeout. */
+  starting(status: string): void {
+    const startMs = this.#clock.monotonicMs();
+    const extension = `EXTEND_TIMEOUT_USEC=${extensionMs * 1000}`;
+    const report = (passedMs: number): void =>
+      this.#say(
+        `STATUS=${status} (${Math.round(passedMs / 1000)} s so far)`,
+        ...(passedMs + extensionMs <= startMsMax ? [extension] : []),
+      );
+    report(0);
+    this.#repeat(startReportMs, () => report(this.#clock.monotonicMs() - startMs));
   }
 
   /** Reports that the service is ready, and starts the watchdog notifications. */
   ready(status: string): void {
     this.#status = status;
     this.#say('READY=1', `STATUS=${status}`);
-    if (this.#isListening && this.#intervalMs > 0) this.#wait();
+    this.#repeat(this.#intervalMs, () => this.#say('WATCHDOG=1'));
   }
 
   /** Reports a reload that lasts until `done` settles. A failure is the status until a reload works. */
@@ -84,7 +97,7 @@ export class ServiceManager {
     this.#say('STOPPING=1');
   }
 
-  /** Stops the watchdog. Resolves when all notifications are sent. */
+  /** Stops the repeated notifications. Resolves when all notifications are sent. */
   close(): Promise<void> {
     this.#timer?.cancel();
     this.#timer = null;
@@ -96,12 +109,18 @@ export class ServiceManager {
     this.#saying = this.#saying.then(() => this.#notify(assignments)).catch(this.#onError);
   }
 
-  /** Schedules each watchdog notification after the previous one, so that they never pile up. */
-  #wait(): void {
-    const timer = this.#clock.after(this.#intervalMs, () => {
-      this.#say('WATCHDOG=1');
+  /**
+   * Replaces the repeated notification; an interval of 0 only ends the old one. Each notification
+   * is scheduled after the previous one was sent, so that they never pile up.
+   */
+  #repeat(intervalMs: number, say: () => void): void {
+    this.#timer?.cancel();
+    this.#timer = null;
+    if (!this.#isListening || intervalMs === 0) return;
+    const timer = this.#clock.after(intervalMs, () => {
+      say();
       void this.#saying.then(() => {
-        if (this.#timer === timer) this.#wait();
+        if (this.#timer === timer) this.#repeat(intervalMs, say);
       });
     });
     this.#timer = timer;

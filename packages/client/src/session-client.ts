@@ -4,7 +4,7 @@
 
 import { protocolViolation, type ServerPacket } from '@godwit/protocol/client';
 import * as packetType from '@godwit/protocol/packet-types';
-import type { Clock, Timer } from '@godwit/runtime';
+import { type Clock, type Timer, urlCredentials } from '@godwit/runtime';
 import { call, type Settle, soon } from './call.ts';
 import type {
   CallOptions,
@@ -32,7 +32,6 @@ import type { PublishNext } from './middleware/middleware.ts';
 import type { Transport } from './network/transport.ts';
 import { onWake } from './network/wake.ts';
 import type { ClientOptions, DeclaredSubscription } from './options/options.ts';
-import { urlCredentials } from './options/url-credentials.ts';
 import { asBytes, withResolvers } from './portable.ts';
 import { publisher } from './publisher.ts';
 import { checkDeclared, runDeclared } from './receiving/declared.ts';

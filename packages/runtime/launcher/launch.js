@@ -4,7 +4,7 @@
  * later. In a source checkout it runs the TypeScript sources.
  */
 import module from 'node:module';
-import { memoryLimitBytes } from './memory-limit.js';
+import { heapMibFor, memoryLimitBytes } from './memory-limit.js';
 
 // An import of one of Node's modules would also load all of its rarely used parts.
 const require = module.createRequire(import.meta.url);
@@ -23,8 +23,9 @@ const FORWARDED = /** @type {const} */ (['SIGINT', 'SIGTERM', 'SIGHUP']);
  *
  * @typedef {{ main: (args: readonly string[]) => Promise<number> }} Command
  * @param {string} bin `import.meta.url` of the file in the package's folder `bin`
- * @param {{ source: () => Promise<Command>, built: () => Promise<Command>, isService?: boolean }}
- *   command where it is in a checkout, and in a package as it is published
+ * @param {{ source: () => Promise<Command>, built: () => Promise<Command>, isService?: boolean,
+ *   loadsData?: boolean }} command `source` loads it in a checkout, and `built` in a published package.
+ *   A service, or a command that loads a broker's data, gets a heap that suits the machine.
  * @param {readonly string[]} [nodeOptions] what Node takes at its start only
  * @returns {Promise<void>}
  */
@@ -36,7 +37,7 @@ export async function launch(bin, command, nodeOptions = []) {
       [
         ...nodeOptions,
         ...(needsSources ? ['--conditions=godwit-source'] : []),
-        ...(command.isService ? heapOptions() : []),
+        ...(command.isService || command.loadsData ? heapOptions() : []),
       ],
       command.isService ? allocatorSettings() : null,
     );
@@ -87,19 +88,29 @@ function isNodeNewEnough() {
  * @param {Record<string, string> | null} variables to add to the environment
  */
 function startAnewWith(options, variables) {
-  const set = [process.env.NODE_OPTIONS ?? '', ...process.execArgv].join(' ');
-  const missing = options.filter(option => !set.includes(option.split('=')[0]));
+  const missing = options.filter(option => !isSet(option.split('=')[0]));
   if ((missing.length === 0 && variables === null) || process.platform === 'win32' || hasSocket())
     return;
   const args = [...process.execArgv, ...missing, ...process.argv.slice(1)];
   process.execve?.(process.execPath, [process.execPath, ...args], { ...variables, ...process.env });
 }
 
-/** Node sizes its heap by its own figure for the memory, which may be only a reservation. */
+/** @param {string} name an option of Node, which the user may have spelled with underscores */
+function isSet(name) {
+  const given = [process.env.NODE_OPTIONS ?? '', ...process.execArgv].join(' ');
+  return given.replaceAll('_', '-').includes(name);
+}
+
+/**
+ * Sizes the heap of each thread where Node would choose too little. Node takes 2 or 4 GiB on any
+ * large machine, and mistakes a container's reservation for its limit.
+ */
 function heapOptions() {
   const bytes = memoryLimitBytes();
-  if ((process.constrainedMemory() || bytes) >= bytes) return [];
-  return [`--max-old-space-size=${Math.min(4096, Math.max(256, Math.floor(bytes / 2 ** 21)))}`];
+  const mib = Math.max(256, heapMibFor(bytes));
+  const isReservation = (process.constrainedMemory() || bytes) < bytes;
+  if ((mib <= 2048 && !isReservation) || isSet('--max-heap-size')) return [];
+  return [`--max-old-space-size=${mib}`];
 }
 
 /**

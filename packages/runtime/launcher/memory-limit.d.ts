@@ -7,3 +7,6 @@
  * @param nodeBytes Node's figure, which is 0 or very large without a limit
  */
 export function memoryLimitBytes(read?: (path: string) => string, nodeBytes?: number): number;
+
+/** The size of Node's heap that suits a memory budget, in MiB. */
+export function heapMibFor(budgetBytes: number): number;

@@ -37,6 +37,18 @@ export function memoryLimitBytes(read = readOrEmpty, nodeBytes = process.constra
   return Math.min(machineBytes, ...limits.filter(bytes => bytes > 0));
 }
 
+/**
+ * The size of Node's heap that suits a memory budget, in MiB. It is half of a small budget, which is
+ * also Node's own choice, and three quarters of each byte above 4 GiB.
+ *
+ * @param {number} budgetBytes
+ * @returns {number}
+ */
+export function heapMibFor(budgetBytes) {
+  const mib = budgetBytes / 2 ** 20;
+  return Math.floor(mib / 2 + Math.max(0, mib - 4096) / 4);
+}
+
 /** @param {string} path */
 function readOrEmpty(path) {
   try {

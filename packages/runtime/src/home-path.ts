@@ -8,7 +8,17 @@ import { homedir } from 'node:os';
  */
 export function expandHome(path: string): string {
   if (!/^~($|[/\\])/.test(path) || holdsData(path)) return path;
-  return homedir() + path.slice(1);
+  return homeFolder() + path.slice(1);
+}
+
+/** @throws Error with the code `ENOENT` if the user has no home folder, as may be the case in a container */
+export function homeFolder(): string {
+  try {
+    return homedir();
+  } catch (cause) {
+    const error = new Error('this user has no home folder; set the variable HOME', { cause });
+    throw Object.assign(error, { code: 'ENOENT' });
+  }
 }
 
 function holdsData(path: string): boolean {

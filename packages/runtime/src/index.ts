@@ -10,3 +10,4 @@ export { Serializer } from './serializer.ts';
 export { shellWord } from './shell-word.ts';
 export { sleep } from './sleep.ts';
 export { timeoutAfter } from './timeout-after.ts';
+export { urlCredentials } from './url-credentials.ts';

@@ -4,11 +4,12 @@
  */
 
 import { crc32 } from 'node:zlib';
+import { Serializer } from '@godwit/runtime';
 import { EngineError } from '@godwit/storage';
 import type { Disk } from './disk/disk.ts';
 import { diskFailure } from './disk/disk-failure.ts';
 import { NodeDisk } from './disk/node-disk.ts';
-import { readText, SUPERBLOCK } from './disk/whole-files.ts';
+import { readText, SUPERBLOCK, writeText } from './disk/whole-files.ts';
 import { damage } from './log/segment-scan.ts';
 
 /** The format of a new data directory, and the oldest that this program reads. */
@@ -45,8 +46,7 @@ export class DataDirectory {
   #taken = false;
   #lateEngine: Promise<unknown> | null = null;
   #format: number;
-  /** The latest change of the format; never rejects. */
-  #upgrade: Promise<void> = Promise.resolve();
+  readonly #upgrades = new Serializer();
 
   private constructor(disk: Disk, unlock: () => void, format: number) {
     this.#format = format;
@@ -79,7 +79,7 @@ export class DataDirectory {
 
   /** Raises the recorded format to `format`; never lowers it. Rejects with `EngineError`. */
   useFormat(format: number): Promise<void> {
-    const upgraded = this.#upgrade.then(async () => {
+    return this.#upgrades.run(async () => {
       if (format <= this.#format) return;
       if (format > NEWEST_FORMAT) throw new EngineError('version', `format ${format} is unknown`);
       this.disk.checkFormat?.(format);
@@ -88,8 +88,6 @@ export class DataDirectory {
       });
       this.#format = format;
     });
-    this.#upgrade = upgraded.catch(() => {});
-    return upgraded;
   }
 
   /**
@@ -150,16 +148,7 @@ export async function checkSuperblock(disk: Disk): Promise<number | null> {
 
 /** Writes the superblock atomically. */
 async function writeSuperblock(disk: Disk, format: number): Promise<void> {
-  const temporary = `${SUPERBLOCK}.new`;
-  if ((await disk.list()).includes(temporary)) await disk.remove(temporary);
   const json = JSON.stringify({ format });
-  const file = await disk.open(temporary, true);
-  try {
-    await file.write(Buffer.from(`${json}\n${crc32(json)}\n`), 0);
-    await file.datasync();
-  } finally {
-    await file.close();
-  }
-  await disk.rename(temporary, SUPERBLOCK);
+  await writeText(disk, SUPERBLOCK, `${json}\n${crc32(json)}\n`);
   await disk.syncDirectory();
 }

@@ -5,7 +5,7 @@
  * a while. The journal does not interpret the data.
  */
 
-import type { Clock, Timer } from '@godwit/runtime';
+import { beginInputBatch, type Clock, endInputBatch, type Timer } from '@godwit/runtime';
 import { EngineError } from '@godwit/storage';
 import type { LocalStats } from './local-stats.ts';
 
@@ -21,8 +21,8 @@ export interface Lane {
   readonly waiting: boolean;
   /** Ends the delay of the writes that nobody waits for. */
   hurry(): void;
-  /** Moves the pending writes into the batch. */
-  take(): void;
+  /** Moves the pending writes into the batch, which begins at the monotonic time `nowMs`. */
+  take(nowMs: number): void;
   /** Writes the batch and makes it durable. Rejects when the medium fails. Null: nothing to write. */
   commit(): Promise<void> | null;
   /** Notifies the batch's callers. Any of their callbacks may end the journal. */
@@ -52,7 +52,10 @@ export class Journal {
   #stallTimer: Timer | null = null;
   /** The monotonic time at which the batch in flight began; null between batches. */
   #batchSinceMs: number | null = null;
-  #running: Promise<void> | null = null;
+  /** A batch is scheduled or in flight. */
+  #isRunning = false;
+  /** Resolves when the batches end; null while nobody waits for that. */
+  #quiet: PromiseWithResolvers<void> | null = null;
   #error: EngineError | null = new EngineError('closed', 'the engine is not started');
 
   constructor(clock: Clock, stats: LocalStats, events: JournalEvents, syncIntervalMs: number) {
@@ -68,7 +71,7 @@ export class Journal {
   }
 
   get idle(): boolean {
-    return this.#running === null;
+    return !this.#isRunning;
   }
 
   add(lane: Lane): void {
@@ -81,7 +84,10 @@ export class Journal {
 
   /** Schedules the next batch. */
   kick(): void {
-    if (this.#running === null && this.#error === null) this.#running = this.#run();
+    if (this.#isRunning || this.#error !== null) return;
+    this.#isRunning = true;
+    if (this.#clock.afterInput) this.#clock.afterInput(this.#begin);
+    else this.#clock.defer(this.#begin);
   }
 
   /** Schedules a batch with everything that the lanes hold, including delayed writes. */
@@ -113,12 +119,16 @@ export class Journal {
     try {
       call();
     } catch (thrown) {
-      // Rethrow as uncaught later, so that the batch's other callers are still notified.
-      this.#clock.defer(() => {
-        throw thrown;
-      });
+      this.#throwLater(thrown);
     }
   }
+
+  /** Rethrows an exception as uncaught, after the batch's other callers are notified. */
+  readonly #throwLater = (thrown: unknown): void => {
+    this.#clock.defer(() => {
+      throw thrown;
+    });
+  };
 
   /** Fails all pending and future writes with `error`. */
   end(error: EngineError): void {
@@ -139,7 +149,9 @@ export class Journal {
 
   /** Resolves when no batch is on its way to the disk. */
   async quiet(): Promise<void> {
-    await this.#running;
+    if (!this.#isRunning) return;
+    this.#quiet ??= Promise.withResolvers();
+    await this.#quiet.promise;
   }
 
   /** Waits before retrying a write on a full disk. Rejects if the journal ends. */
@@ -165,19 +177,6 @@ export class Journal {
     this.#pauses.clear();
   }
 
-  async #run(): Promise<void> {
-    const clock = this.#clock;
-    // The first batch starts as soon as the input is handled. Later ones leave other work a turn.
-    await new Promise<void>(go => (clock.afterInput ? clock.afterInput(go) : clock.defer(go)));
-    while (this.#error === null) {
-      await this.#batch();
-      if (this.#error !== null || !this.#lanes.some(lane => lane.waiting)) break;
-      await new Promise<void>(go => clock.defer(go));
-    }
-    this.#running = null;
-    if (this.#error === null) this.#events.onIdle();
-  }
-
   /** Reports a stall if the batch in flight is too old, or else checks again when it will be. */
   readonly #checkStall = (): void => {
     this.#stallTimer = null;
@@ -187,24 +186,55 @@ export class Journal {
     else this.#events.onStall(true);
   };
 
+  readonly #begin = (): void => void this.#batch();
+
   async #batch(): Promise<void> {
-    this.#batchSinceMs = this.#clock.monotonicMs();
-    this.#stallTimer ??= this.#clock.after(STALL_MS, this.#checkStall);
+    let isWritten = false;
     try {
-      for (const lane of this.#lanes) lane.take();
-      const writes = this.#lanes.map(lane => lane.commit()).filter(write => write !== null);
-      // A failure is reported only when no write is under way any more.
-      if (writes.length > 1) await Promise.allSettled(writes);
-      for (const write of writes) await write;
+      if (this.#error === null) await this.#write();
+      isWritten = true;
     } catch (error) {
       if (this.#error === null) this.#events.onFailure(error);
-      return;
-    } finally {
-      this.#batchSinceMs = null;
     }
-    if (this.#error !== null) return;
+    this.#batchSinceMs = null;
+    if (isWritten && this.#error === null) this.#finish();
+    // A batch that follows another leaves other work a turn first.
+    if (this.#error === null && this.#lanes.some(lane => lane.waiting))
+      return this.#clock.defer(this.#begin);
+    this.#isRunning = false;
+    this.#quiet?.resolve();
+    this.#quiet = null;
+    if (this.#error === null) this.#events.onIdle();
+  }
+
+  /** Writes all lanes in parallel. Returns null if no lane has anything to write. */
+  #write(): Promise<unknown> | null {
+    const nowMs = this.#clock.monotonicMs();
+    this.#batchSinceMs = nowMs;
+    this.#stallTimer ??= this.#clock.after(STALL_MS, this.#checkStall);
+    for (const lane of this.#lanes) lane.take(nowMs);
+    let all: Promise<unknown> | null = null;
+    for (const lane of this.#lanes) {
+      const write = lane.commit();
+      if (write !== null) all = all === null ? write : allEnded([all, write]);
+    }
+    return all;
+  }
+
+  /** Notifies the callers. A finished write counts as input, so their answers leave in this call. */
+  #finish(): void {
     this.#stats.batches += 1;
     this.#events.onStall(false);
-    for (const lane of this.#lanes) if (this.#error === null) lane.finish();
+    beginInputBatch();
+    try {
+      for (const lane of this.#lanes) if (this.#error === null) lane.finish();
+    } finally {
+      endInputBatch(this.#throwLater);
+    }
   }
+}
+
+/** Like `Promise.all`, but reports a failure only when no write is under way any more. */
+function allEnded(writes: readonly Promise<unknown>[]): Promise<unknown> {
+  return Promise.allSettled(writes).then(() => Promise.all(writes));
 }

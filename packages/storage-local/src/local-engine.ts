@@ -45,6 +45,11 @@ export interface LocalEngineOptions {
   readonly random?: Random;
   /** The longest delay of a write that nobody waits for, in milliseconds. Default: 0. */
   readonly syncIntervalMs?: number;
+  /**
+   * The start keeps up to this many bytes of the tables' values in memory until each table is loaded,
+   * so that it reads them only once. Default: 0.
+   */
+  readonly scannedBytesMax?: number;
   /** If given, damage in a stream is set aside and reported here. Otherwise it stops the engine. */
   readonly onDamage?: ((damage: Damage) => void) | undefined;
 }
@@ -150,6 +155,7 @@ export class LocalEngine implements Engine {
       log: this.#newLog(LogName.state, stateSet, stats),
       set: stateSet,
       disk: disk.name,
+      scannedBytesMax: options.scannedBytesMax ?? 0,
       random,
       onError,
     });
@@ -204,6 +210,11 @@ export class LocalEngine implements Engine {
       this.#resolveWhenClosed();
     }
     return promise;
+  }
+
+  /** Frees the memory of `scannedBytesMax` for the tables that the program has not loaded. */
+  dropScanned(): void {
+    this.#stateStore.dropScanned();
   }
 
   onHealth(listener: HealthListener): void {
@@ -291,6 +302,7 @@ export class LocalEngine implements Engine {
   #newTable(held: HeldValues): LocalTable {
     const onError = (error: unknown): void => this.#fail(error);
     return new LocalTable({
+      clock: this.#clock,
       journal: this.#journal,
       lane: this.#stateLane,
       store: this.#stateStore,

@@ -18,6 +18,8 @@ export class LocalStats {
   cleanedBytes = 0;
   /** Offers and puts refused for lack of space. */
   fullRefusals = 0;
+  /** Bytes of records that the start has read from both logs. */
+  scannedBytes = 0;
   /** Reads of the files after the start. */
   diskReads = 0;
 

@@ -1,6 +1,7 @@
 /** The engine for embedded brokers: it opens its directory and unlocks it when it stops. */
 
 import { systemClock } from '@godwit/runtime';
+import { affordable } from '@godwit/runtime/memory';
 import { DataDirectory } from './data-directory.ts';
 import { NodeDisk } from './disk/node-disk.ts';
 import { LocalEngine } from './local-engine.ts';
@@ -27,8 +28,9 @@ export async function openEngine(
       `${directory}/${file} was damaged; messages lost: ${count}`,
       'GodwitDamage',
     );
+  const scannedBytesMax = affordable(Number.MAX_SAFE_INTEGER);
   try {
-    return new OwningEngine({ clock: systemClock, data, limits, onDamage });
+    return new OwningEngine({ clock: systemClock, data, limits, onDamage, scannedBytesMax });
   } catch (error) {
     data.close();
     throw error;

@@ -17,6 +17,11 @@ export interface AcceptLogVisitor {
    * Called after all entries with each mark's last value. `bytes` is valid only during the call.
    */
   mark(key: number, bytes: Uint8Array): void;
+  /**
+   * May be called between the entries with any durable value that a mark has had, oldest first.
+   * `bytes` is valid only during the call.
+   */
+  earlyMark?(key: number, bytes: Uint8Array): void;
 }
 
 /**

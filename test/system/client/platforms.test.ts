@@ -12,7 +12,7 @@ import { Fixture } from '@godwit/testkit/fixture';
 import { listenWebSocket } from '@godwit/transport/node';
 import { sharedCertificates } from '@godwit/transport/test-certificates';
 import { build, stop } from 'esbuild';
-import { startAwsIot } from '../../support/aws-iot.ts';
+import { startAwsIot } from '../../support/clouds/aws-iot.ts';
 import { listenLocally } from '../../support/listen-locally.ts';
 import { launchBrowser } from '../install/browser.ts';
 import { npmPackages } from '../install/npm-packages.ts';

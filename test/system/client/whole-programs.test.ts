@@ -12,7 +12,7 @@ import {
 } from '@godwit/client/node';
 import { eventually, until } from '@godwit/testkit';
 import { Fixture } from '@godwit/testkit/fixture';
-import { startAwsIot } from '../../support/aws-iot.ts';
+import { startAwsIot } from '../../support/clouds/aws-iot.ts';
 import { type OtherServer, otherServers } from './other-servers.ts';
 
 const qos = 1;

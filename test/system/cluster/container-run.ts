@@ -30,8 +30,6 @@ export interface Deployment {
   readonly files: Readonly<Record<string, string>>;
   /** A node without `server` runs its own log server. */
   readonly machines: readonly { readonly node: Container; readonly server?: Container }[];
-  /** Runs on the first machine once that serves alone. */
-  readonly afterFirstStart?: string;
   /** Arguments with which `godwit ctl` reaches the API. */
   readonly access: string;
   readonly setup?: Container;
@@ -122,10 +120,6 @@ async function recreate(machines: readonly Machine[]): Promise<void> {
       machine[role] = machine.service(...commandLine(machine, container));
       machine[role].start();
     }
-  }
-  if (deployment.afterFirstStart !== undefined && machines.length === site.machines.length) {
-    await until('the first machine serves', () => a.node.output.includes('listening on'));
-    await exec('sh', '-c', deployment.afterFirstStart);
   }
   for (const { node } of machines)
     await until('the node has joined', () => /this node is (a door|the home)/.test(node.output));

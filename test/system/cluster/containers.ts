@@ -1,6 +1,6 @@
 /** The cluster of the chart and of the Compose file: read by the real tools, then run as processes. */
 
-import { deepEqual, equal, rejects } from 'node:assert/strict';
+import { equal, rejects } from 'node:assert/strict';
 import { readdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { suite, test } from 'node:test';
@@ -55,47 +55,26 @@ function filesIn(
   );
 }
 
-/** @param hasOwnServers the nodes run their log servers, as the manual has it */
-async function installChart(hasOwnServers: boolean): Promise<Deployment> {
+/** Installs the chart with a container for each log server. `trials:guest` runs the usual kind in real pods. */
+async function installChart(): Promise<Deployment> {
   await using fixture = new Fixture();
   const shell = await startControlPlane(fixture);
   const get = async (what: string) => JSON.parse(await shell.run('kubectl', 'get', what, '-ojson'));
   const set = (value: string) =>
     shell.run('helm', 'upgrade', 'plant', chartFolder, '--reuse-values', '--set', value);
-  await shell.run('kubectl', 'label', 'node/node', 'kubernetes.io/hostname=node');
   symlinkSync(join(root, 'distribution'), join(shell.folder, 'distribution'));
   shell.write('cluster-values.yaml', guideBlocks('cluster', 'yaml')[0]);
   const commands = guideBlocks('cluster', 'sh').find(block => block.startsWith('helm install'))!;
-  const [install, passToken] = commands.split('\n');
-  await shell.run('sh', '-ec', hasOwnServers ? install : withCertificates(install));
+  await shell.run('sh', '-ec', withCertificates(commands.split('\n')[0]));
   // All three are scheduled although none is ready.
   await eventually(async () =>
     equal(await shell.run('kubectl', 'get', 'pods', '-ojsonpath={..nodeName}'), 'node node node'),
   );
-  const { clusterIP, publishNotReadyAddresses } = (await get('service/plant-nodes')).spec;
-  deepEqual([clusterIP, publishNotReadyAddresses], ['None', true]);
-  equal((await get('pdb/plant')).spec.maxUnavailable, 1);
-  await rejects(set('cluster.enabled=false'), /cluster.enabled cannot change/);
-  await rejects(set(`cluster.machines=${hasOwnServers ? 0 : 3}`), /cannot change from or to 0/);
-  await rejects(set('podManagementPolicy=OrderedReady'), /needs podManagementPolicy Parallel/);
-  await rejects(set('ports.other=1884'), /the cluster itself uses/);
+  await rejects(set('cluster.machines=3'), /cannot change from or to 0/);
   const pods: Pod[] = (await get('pods')).items;
   const files: Record<string, string> = {};
   for (const [name, text] of Object.entries<string>((await get('configmap/plant')).data))
     files[`/etc/godwit/${name}`] = text;
-  if (hasOwnServers) {
-    await set('cluster.machines=4');
-    equal((await get('statefulset/plant')).spec.replicas, 4);
-    // No kubelet runs here, so the token goes where the Secret would be mounted.
-    const issue = /-- (.*) \|/.exec(passToken)![1];
-    const afterFirstStart = `${issue} -c /etc/godwit/godwit.toml > /etc/godwit-nodes/new && mv /etc/godwit-nodes/new /etc/godwit-nodes/token`;
-    return {
-      files,
-      machines: pods.map(pod => ({ node: containerOf(pod, 0) })),
-      access: '',
-      afterFirstStart,
-    };
-  }
   await rejects(set('cluster.secretName='), /cluster.secretName must name/);
   return {
     files: {
@@ -145,8 +124,7 @@ async function readComposeFile(file: string): Promise<Deployment> {
 }
 
 const deployments = {
-  Helm: () => installChart(true),
-  'Helm with containers for NATS': () => installChart(false),
+  'Helm with containers for NATS': installChart,
   Compose: () => readComposeFile('machines.yaml'),
   'Compose with containers for NATS': () => readComposeFile('compose.yaml'),
 };

@@ -9,11 +9,15 @@ const manual = ['cluster.md', 'cluster-operation.md', 'cluster-recovery.md']
   .map(page => readFileSync(new URL(`../../../docs/operate/${page}`, import.meta.url), 'utf8'))
   .join('\n');
 
+const probe = new URL('./devices/memory-probe.ts', import.meta.url).href;
+
 export class Fleet {
   /** The machines that belong to the cluster. */
   members: Machine[] = [];
   /** The `godwit.js` that the next commands run. */
   program: string = launcher;
+  /** A problem that the trial causes on purpose, and that {@link healthy} ignores. */
+  expectedProblem: RegExp | null = null;
   readonly #site: Site;
   readonly #all: Machine[] = [];
   #lastNumber = 20;
@@ -37,7 +41,14 @@ export class Fleet {
   /** Starts `godwit` in the machine's folder, under the machine's host name. */
   start(machine: Machine, ...args: string[]): Service {
     const script = 'hostname "$1" && cd "$2" && shift 2 && exec "$@"';
-    const godwit = [process.execPath, '--conditions=godwit-source', this.program, ...args];
+    const godwit = [
+      process.execPath,
+      '--conditions=godwit-source',
+      '--import',
+      probe,
+      this.program,
+      ...args,
+    ];
     const own = ['unshare', '--uts', 'sh', '-c', script, 'sh', machine.name, machine.folder];
     const service = machine.service(...own, ...godwit);
     service.start();
@@ -94,7 +105,7 @@ export class Fleet {
     return until('the cluster is healthy', async () => {
       const status = await this.members[0].status();
       const names = this.members.map(({ name }) => name).sort();
-      equal(status.problems.join('; '), '');
+      equal(status.problems.filter(text => !this.expectedProblem?.test(text)).join('; '), '');
       equal(status.nodes.map(({ name }) => name).join(), names.join());
       equal(status.servers.length, names.length);
       equal(status.homes?.length ?? 1, homes);

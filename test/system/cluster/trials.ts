@@ -1,10 +1,12 @@
 /** All trials of a cluster. As a program, it runs the one that it is given, inside `runIsolated`. */
 
 import { systemClock } from '@godwit/runtime';
+import { deviceCount } from './devices/sleeping-devices.ts';
 import { Site } from './site.ts';
 import type { Trials } from './trial.ts';
 import { balancerTrials } from './trials/balancer-trials.ts';
 import { damageTrials } from './trials/damage-trials.ts';
+import { deviceTrials } from './trials/device-trials.ts';
 import { doorTrials } from './trials/door-trials.ts';
 import { flowTrials } from './trials/flow-trials.ts';
 import { homeTrials } from './trials/home-trials.ts';
@@ -31,6 +33,7 @@ export const trials: Trials = {
   ...balancerTrials,
   ...maintenanceTrials,
   ...machineTrials,
+  ...deviceTrials,
   ...operatorTrials,
   ...streamTrials,
 };
@@ -43,6 +46,7 @@ if (import.meta.main) {
     name.endsWith('0-kills') ||
     name.startsWith('six-machines') ||
     name in operatorTrials ||
+    deviceCount > 0 ||
     process.env.OUTAGE_SECONDS !== undefined;
   const aborted = new Promise((_, reject) => {
     if (!isLong) systemClock.after(600_000, () => reject(new Error('the trial hangs')));

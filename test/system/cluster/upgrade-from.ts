@@ -4,7 +4,7 @@
  *     npm run trials:upgrade -- REVISION | CHECKOUT [trial…]
  *
  * `rolling-restart` has log servers of its own. `machines-upgrade` needs a version with
- * `godwit cluster init`.
+ * `godwit cluster init`, and has as many sleeping devices as the variable `DEVICES` says.
  */
 import { existsSync } from 'node:fs';
 import { join, resolve } from 'node:path';

@@ -1,7 +1,11 @@
 /** The chart with real Helm against a real API server. */
 
 import { equal, match, rejects } from 'node:assert/strict';
+import { once } from 'node:events';
 import { readFileSync, symlinkSync } from 'node:fs';
+import { open } from 'node:fs/promises';
+import { createServer } from 'node:http';
+import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { after, before, suite, test } from 'node:test';
 import { eventually } from '@godwit/testkit';
@@ -162,6 +166,85 @@ suite('values', options, () => {
     await using broker = pod.start([godwit, 'serve', '-c', 'godwit.toml']);
     match(await broker.says(listening), /^mqtts:/);
     await pod.run(command, ...args);
+  });
+});
+
+suite('a single pod', options, () => {
+  test('stays reachable when a full disk makes it unready', async () => {
+    await deploy('full', { ports: { admin: 9090 } });
+    equal(await get('service/full', '.spec.publishNotReadyAddresses'), 'true');
+  });
+
+  test('fails its startup probe until the broker serves', async t => {
+    const own = new Fixture(t);
+    // The admin port of a starting broker answers like this.
+    const admin = createServer(({ url }, reply) =>
+      reply.writeHead(url === '/livez' ? 200 : 503).end(),
+    );
+    await once(own.own(admin).listen(0, '127.0.0.1'), 'listening');
+    await deploy('slow', { ports: { admin: (admin.address() as AddressInfo).port } });
+    const script = await get('sts/slow', `${container}.startupProbe.exec.command[2]`);
+    const pod = new Shell(own.folder, undefined, { GODWIT_HEARTBEAT_FILE: 'beat' });
+    await rejects(pod.run('sh', '-c', script));
+    // The previous container has left a fresh heartbeat, and a named pipe holds the start.
+    await pod.run('sh', '-c', 'touch -d tomorrow beat; mkfifo godwit.toml');
+    own.own(pod.start([godwit, 'serve', '-c', 'godwit.toml', '--port', '0']));
+    const pipe = own.own(await open(own.path('godwit.toml'), 'w'));
+    await rejects(pod.run('sh', '-c', script));
+    await pod.run('sh', '-c', 'rm godwit.toml; touch godwit.toml');
+    await pipe.close();
+    await eventually(() => pod.run('sh', '-c', script));
+  });
+
+  test('has as long to start as a container in Docker', () => {
+    const probe = /startupProbe:.*?periodSeconds: (\d+).*?failureThreshold: (\d+)/s;
+    const [, period, failures] = probe.exec(readFileSync(manifestsFile, 'utf8'))!.map(Number);
+    const image = readFileSync(join(root, 'distribution/Dockerfile'), 'utf8');
+    match(image, new RegExp(`--start-period=${period * failures}s`));
+  });
+});
+
+suite('a cluster', { timeout: options.timeout }, () => {
+  const cluster = { enabled: true, machines: 3 };
+  before(() => deploy('plant', { cluster, ports: { admin: 9090 } }));
+
+  test('names all pods, but sends clients only to ready ones', async () => {
+    equal(
+      await get('service/plant-nodes', `.spec['clusterIP','publishNotReadyAddresses']`),
+      'None true',
+    );
+    equal(await get('service/plant', '.spec.publishNotReadyAddresses'), '');
+    equal(await get('pdb/plant', '.spec.maxUnavailable'), '1');
+  });
+
+  test('forms although a failed command has left an empty token', async t => {
+    const own = new Fixture(t);
+    const command = await get('sts/plant', `${container}.command[2]`);
+    const script = command
+      .replace('/etc/godwit-nodes', own.folder)
+      .replaceAll('exec godwit', 'exec echo');
+    const start = (pod: string, dataDir = own.path('missing')) =>
+      own.spawn('sh', ['-c', script], {
+        env: { GODWIT__CLUSTER__NODE: pod, GODWIT__STORAGE__DATA_DIR: dataDir },
+      });
+    own.write('token', '');
+    match(await start('plant-0').finish(), /^cluster init/);
+    match(await start('plant-1', own.folder).finish(), /^cluster join/);
+    const waiting = start('plant-1');
+    await waiting.says(/waiting for a token in the Secret plant-token/);
+    own.write('token', 'godwit1');
+    match(await waiting.finish(), /cluster join/);
+    match(await start('plant-0').finish(), /^cluster join/);
+  });
+
+  test('grows, and refuses the changes that it would not survive', async () => {
+    const set = (value: string) => deploy('plant', { cluster }, chartFolder, '--set', value);
+    await rejects(set('cluster.enabled=false'), /cluster.enabled cannot change/);
+    await rejects(set('cluster.machines=0'), /cannot change from or to 0/);
+    await rejects(set('podManagementPolicy=OrderedReady'), /needs podManagementPolicy Parallel/);
+    await rejects(set('ports.other=1884'), /the cluster itself uses/);
+    await set('cluster.machines=4');
+    equal(await get('sts/plant', '.spec.replicas'), '4');
   });
 });
 

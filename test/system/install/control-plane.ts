@@ -1,6 +1,6 @@
 /**
- * A real Kubernetes API server, controller manager and scheduler on loopback, with one node. The
- * node has no kubelet, so pods are created and scheduled but never run.
+ * A real Kubernetes API server, controller manager and scheduler, with one node. Unless the caller
+ * starts a kubelet, pods are created and scheduled but never run.
  */
 
 import { generateKeyPairSync, randomUUID } from 'node:crypto';
@@ -18,19 +18,28 @@ export const programs: string = condaPrograms(
   'kubernetes-helm=4.2.0',
 );
 
+/** A node whose kubelet registers it under the name `node`. */
+interface RealNode {
+  /** The address at which the node reaches the API server. */
+  readonly address: string;
+  /** The node's block devices, such as `vdb`. Each becomes a volume. */
+  readonly disks: readonly string[];
+}
+
 /** Resolves to a shell whose `kubectl` and `helm` use the new cluster. `fixture` stops it. */
-export async function startControlPlane(fixture: Fixture): Promise<Shell> {
+export async function startControlPlane(fixture: Fixture, node?: RealNode): Promise<Shell> {
+  const address = node?.address ?? '127.0.0.1';
   const { folder } = fixture;
   const kubeconfig = join(folder, 'kubeconfig');
   const PATH = programs + delimiter + process.env.PATH;
   const shell = new Shell(folder, undefined, { PATH, HOME: folder, KUBECONFIG: kubeconfig });
   const start = (name: string, flags: Record<string, unknown>): void => {
     const args = Object.entries(flags).map(([flag, value]) => `--${flag}=${value}`);
-    fixture.spawn(join(programs, name), args, { cwd: folder });
+    fixture.spawn(join(programs, name), args, { cwd: folder, lifeMs: 0 });
   };
   const etcd = `http://127.0.0.1:${await freePort()}`;
   const port = await freePort();
-  writeCredentials(shell, port);
+  writeCredentials(shell, `https://${address}:${port}`);
   start('etcd', {
     'listen-client-urls': etcd,
     'advertise-client-urls': etcd,
@@ -39,9 +48,11 @@ export async function startControlPlane(fixture: Fixture): Promise<Shell> {
   });
   start('kube-apiserver', {
     'etcd-servers': etcd,
-    'bind-address': '127.0.0.1',
-    'advertise-address': '127.0.0.1',
+    'bind-address': address,
+    'advertise-address': address,
     'secure-port': port,
+    'service-cluster-ip-range': '203.0.113.0/24',
+    'kubelet-preferred-address-types': 'InternalIP',
     'cert-dir': '.',
     'token-auth-file': 'tokens.csv',
     'endpoint-reconciler-type': 'none',
@@ -55,15 +66,16 @@ export async function startControlPlane(fixture: Fixture): Promise<Shell> {
   start('kube-scheduler', client);
   start('kube-controller-manager', {
     ...client,
-    controllers: 'statefulset,garbagecollector,persistentvolume-binder,endpointslice',
+    controllers:
+      'statefulset,garbagecollector,persistentvolume-binder,pvc-protection,endpointslice',
     'flex-volume-plugin-dir': 'plugins',
   });
-  shell.write('hardware.json', { apiVersion: 'v1', kind: 'List', items: hardware() });
+  shell.write('hardware.json', { apiVersion: 'v1', kind: 'List', items: hardware(node) });
   await shell.run('kubectl', 'create', '-f', 'hardware.json');
   return shell;
 }
 
-function writeCredentials(shell: Shell, port: number): void {
+function writeCredentials(shell: Shell, server: string): void {
   const token = randomUUID();
   const { privateKey } = generateKeyPairSync('rsa', { modulusLength: 2048 });
   const name = 'test';
@@ -76,22 +88,26 @@ function writeCredentials(shell: Shell, port: number): void {
     clusters: [
       {
         name,
-        cluster: { server: `https://127.0.0.1:${port}`, 'certificate-authority': 'apiserver.crt' },
+        cluster: { server, 'certificate-authority': 'apiserver.crt' },
       },
     ],
   });
 }
 
-/** One node, a default storage class that allows resizing, and 20 volumes. */
-function hardware(): object[] {
+/** A default storage class that allows resizing, its volumes, and a node unless there is a real one. */
+function hardware(node: RealNode | undefined): object[] {
   const annotations = { 'storageclass.kubernetes.io/is-default-class': 'true' };
+  const disks = node?.disks ?? Array.from({ length: 20 }, (_, index) => `disk-${index}`);
+  const key = 'kubernetes.io/hostname';
+  const nodeSelectorTerms = [{ matchExpressions: [{ key, operator: 'Exists' }] }];
+  const imitatedNode = {
+    apiVersion: 'v1',
+    kind: 'Node',
+    metadata: { name: 'node', labels: { [key]: 'node' } },
+    status: { allocatable: { cpu: 16, memory: '64Gi', pods: 100 } },
+  };
   return [
-    {
-      apiVersion: 'v1',
-      kind: 'Node',
-      metadata: { name: 'node' },
-      status: { allocatable: { cpu: 16, memory: '64Gi', pods: 100 } },
-    },
+    ...(node ? [] : [imitatedNode]),
     {
       apiVersion: 'storage.k8s.io/v1',
       kind: 'StorageClass',
@@ -99,15 +115,16 @@ function hardware(): object[] {
       provisioner: 'kubernetes.io/no-provisioner',
       allowVolumeExpansion: true,
     },
-    ...Array.from({ length: 20 }, (_, index) => ({
+    ...disks.map(name => ({
       apiVersion: 'v1',
       kind: 'PersistentVolume',
-      metadata: { name: `disk-${index}` },
+      metadata: { name },
       spec: {
         storageClassName: 'disks',
         accessModes: ['ReadWriteOnce'],
         capacity: { storage: '8Gi' },
-        hostPath: { path: '/never-mounted' },
+        local: { path: `/dev/${name}`, fsType: 'ext4' },
+        nodeAffinity: { required: { nodeSelectorTerms } },
       },
     })),
   ];

@@ -18,16 +18,24 @@
 {{- end -}}
 {{- end -}}
 
-{{/* A first pod that has lost its volume finds the token or its peers, and founds no second cluster. */}}
+{{/*
+A first pod that has lost its volume finds the token or its peers, and founds no second cluster.
+An empty token does not count, because a failed `kubectl exec` leaves one. The other pods wait in the
+shell, since `join` gives up after a minute and Kubernetes would then delay each new attempt.
+*/}}
 {{- define "godwit.machineCommand" -}}
 - sh
 - -c
 - |
   own="--keep-config --config /etc/godwit/godwit.toml"
   token=/etc/godwit-nodes/token
-  if [ "$GODWIT__CLUSTER__NODE" = {{ include "godwit.name" . }}-0 ] && [ ! -e $token ]; then
+  if [ "$GODWIT__CLUSTER__NODE" = {{ include "godwit.name" . }}-0 ] && [ ! -s $token ]; then
     exec godwit cluster init $own --token-file /var/lib/godwit/first-token --minutes 1
   fi
+  canJoin() { [ -s $token ] || [ -e "$GODWIT__STORAGE__DATA_DIR" ]; }
+  canJoin || echo 'waiting for a token in the Secret {{ include "godwit.name" . }}-token; see "helm get notes {{ .Release.Name }}"'
+  trap 'exit 0' TERM
+  until canJoin; do sleep 1; done
   exec godwit cluster join $own --token-file $token
 {{- end -}}
 

@@ -58,15 +58,17 @@ resources:
 
 {{/*
 A probe that passes if the broker has touched its heartbeat file in the last `seconds`. An older
-image writes no such file and is asked over its port instead. With `caughtUp`, a cluster's node
-must also have reached the point at which the next pod may stop.
+image writes no such file, and is asked at the admin port's `path` or at the MQTT port instead.
+A cluster's images all write the file. With `caughtUp`, a cluster's node must also have reached the
+point at which the next pod may stop.
 */}}
 {{- define "godwit.heartbeatProbe" -}}
 {{- $check := printf `find "$GODWIT_HEARTBEAT_FILE" -newermt '-%d seconds' | grep -q .` .seconds -}}
 {{- $fallback := "" -}}
 {{- with .ports.mqtt }}{{ $fallback = printf "godwit probe mqtt://127.0.0.1:%v --refused-ok" . }}{{ end -}}
-{{- with .ports.admin }}{{ $fallback = printf `node -e "fetch('http://127.0.0.1:%v/livez').then(r => process.exit(r.ok ? 0 : 1))"` . }}{{ end -}}
-{{- with $fallback }}{{ $check = printf `if [ -e "$GODWIT_HEARTBEAT_FILE" ]; then %s; else %s; fi` $check . }}{{ end -}}
-{{- if .caughtUp }}{{ $check = printf `[ ! -e "$GODWIT_HEARTBEAT_FILE.catching-up" ] && %s` $check }}{{ end -}}
+{{- with .ports.admin }}{{ $fallback = printf `node -e "fetch('http://127.0.0.1:%v%s').then(r => process.exit(r.ok ? 0 : 1))"` . $.path }}{{ end -}}
+{{- if .caughtUp }}{{ $check = printf `[ ! -e "$GODWIT_HEARTBEAT_FILE.catching-up" ] && %s` $check -}}
+{{- /* Without `exec`, each probe that times out would leave a zombie process. */ -}}
+{{- else if $fallback }}{{ $check = printf `if [ -e "$GODWIT_HEARTBEAT_FILE" ]; then %s; else exec %s; fi` $check $fallback }}{{ end -}}
 exec: { command: {{ list "sh" "-c" $check | toJson }} }
 {{- end -}}

@@ -18,6 +18,10 @@ metadata:
   annotations: {{ include "godwit.textMap" .Values.service.annotations }}
 spec:
   type: {{ .Values.service.type }}
+  {{- if and .Values.ports.admin (not (include "godwit.isCluster" .)) }}
+  # A full broker is not ready, but only its subscribers can make room. A starting one keeps its ports closed.
+  publishNotReadyAddresses: true
+  {{- end }}
   selector: {{- include "godwit.selector" . | nindent 4 }}
   ports:
     {{- range $key, $port := $ports }}

@@ -67,14 +67,14 @@ spec:
             {{- end }}
           startupProbe:
             # The delay lets the heartbeat of the pod's previous container grow old.
-            {{ include "godwit.heartbeatProbe" (dict "ports" .Values.ports "seconds" 4 "caughtUp" $isCluster) }}
+            {{ include "godwit.heartbeatProbe" (dict "ports" .Values.ports "path" "/readyz" "seconds" 4 "caughtUp" $isCluster) }}
             initialDelaySeconds: 5
             periodSeconds: 5
             timeoutSeconds: 10
             # An hour, for the recovery of a large data directory.
             failureThreshold: 720
           livenessProbe:
-            {{ include "godwit.heartbeatProbe" (dict "ports" .Values.ports "seconds" 30) }}
+            {{ include "godwit.heartbeatProbe" (dict "ports" .Values.ports "path" "/livez" "seconds" 30) }}
             periodSeconds: 20
             timeoutSeconds: 15
           {{- if .Values.ports.admin }}

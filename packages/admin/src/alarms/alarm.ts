@@ -14,6 +14,7 @@ export type AlarmName =
   | 'file'
   | 'flow'
   | 'home'
+  | 'limit'
   | 'load'
   | 'login'
   | 'memory'

@@ -25,6 +25,7 @@ const nextSteps: Readonly<Record<Exclude<AlarmName, 'queue'>, string>> = {
   file: 'correct the cause, and run "godwit ctl reload"',
   flow: 'do what the message says, or look at the flow with "godwit ctl flows"',
   home: 'read the log of that home; in a cluster, run "godwit cluster status"',
+  limit: 'compare "godwit ctl limits", and raise the limit or delete data that you no longer need',
   load: 'find the busiest clients with "godwit ctl traffic", and limit them or add capacity',
   login: 'see "godwit ctl users --expiring"',
   memory:
@@ -135,6 +136,24 @@ const kinds: { readonly [Code in BrokerAlarmCode]: AlarmKind<Code> } = {
     message: ({ error }) => `bans, users, rules or limits may be out of date: ${error}`,
     nextStep: nextSteps.home,
   },
+  'limit-almost-reached': {
+    name: 'limit',
+    severity: 'warning',
+    message: ({ key, count, percent }) =>
+      `${percent}% of ${key} is in use (${count.toLocaleString('en')})`,
+    nextStep: ({ key }) =>
+      key.startsWith('limits.retained')
+        ? `raise ${key}, or remove stale topics with "godwit ctl unretain"; presence records count too`
+        : `raise ${key}, or end forgotten sessions with "godwit ctl end-offline"`,
+  },
+  'limit-almost-reached-users': {
+    name: 'limit',
+    severity: 'warning',
+    message: ({ count, percent }) =>
+      `the store of users is ${percent}% full (${count.toLocaleString('en')})`,
+    nextStep:
+      'remove the users of retired devices, or let further devices sign in through an SQL database, a token or a certificate',
+  },
   'limit-hit': {
     name: null,
     severity: 'warning',
@@ -193,6 +212,13 @@ const kinds: { readonly [Code in BrokerAlarmCode]: AlarmKind<Code> } = {
       commands.length === 0
         ? nextSteps.memory
         : `add memory and raise limits.memoryBudgetBytes if it is set, or delete data that you no longer need with ${commands.map(one => `"${one}"`).join(' or ')}; a command that removes many items lists them and asks first`,
+  },
+  'memory-heap-small': {
+    name: 'memory',
+    severity: 'warning',
+    message:
+      "Node's heap is too small for the memory budget, and has little or no room for new sessions",
+    nextStep: ({ command }) => `restart the broker with the variable ${command}`,
   },
   'queue-blocked': {
     name: 'queue',

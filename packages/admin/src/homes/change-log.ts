@@ -1,6 +1,6 @@
 /**
  * The first home's record of changed bans, users and stored settings. Another home reads the changes since its last
- * visit, or all entries if the record does not reach back so far.
+ * visit. If the record does not reach back so far, that home reads the entries that may differ.
  */
 import { hash } from 'node:crypto';
 import { systemRandom } from '@godwit/runtime';
@@ -9,8 +9,10 @@ import { type Page, Pager } from '../http/pager.ts';
 import { type SettingsOfAllHomes, settingsOf } from './shared-settings.ts';
 import { sharedTables } from './shared-tables.ts';
 
-/** Upper bound on remembered changes, and on the entries of one answer. */
+/** Upper bound on the entries of one answer. */
 const entriesMax = 1_000;
+/** The number of remembered changes. The largest import of users makes 20,000. */
+const changesMax = 50_000;
 /** An answer ends with the entry that takes it over this many characters of JSON. */
 const lengthMax = 4 * 1024 * 1024;
 
@@ -22,13 +24,25 @@ export interface ChangeLogPosition {
   readonly epoch: string;
   readonly changes: number;
   readonly settingsHash: string;
+  /** The reader understands `hasMore`. Homes of version 0.3.0 and earlier do not. */
+  readonly readsMore?: boolean;
 }
+
+/** The buckets to copy, by table. A table that is not named is copied whole. */
+export type Buckets = Readonly<Record<string, readonly number[]>>;
+
+/** A cursor, or the buckets of a new walk. Only a home that has sent digests understands buckets. */
+export type PageRequest = string | Buckets;
 
 export interface Changes {
   readonly position: ChangeLogPosition;
   readonly tables: readonly string[];
   /** Null: the reader has to copy all entries. */
   readonly entries: readonly Entry[] | null;
+  /** Further changes did not fit into this answer. */
+  readonly hasMore?: boolean;
+  /** If `entries` is null: the digests of each table that has some. */
+  readonly digests?: Readonly<Record<string, readonly string[] | undefined>>;
   /** Null if they are unchanged. */
   readonly settings: SettingsOfAllHomes | null;
   /** Identifies the last reload that all homes should repeat; null if there was none. */
@@ -40,6 +54,7 @@ export class ChangeLog {
   readonly #pager: Pager;
   readonly #run = randomId();
   readonly #watched = new Set<string>();
+  /** A ring of the last changes, by their number modulo `changesMax`. */
   readonly #recent: (readonly [table: string, key: string])[] = [];
   #changes = 0;
   #reload: string | null = null;
@@ -63,24 +78,28 @@ export class ChangeLog {
     const epoch = [this.#run, ...tables.keys()].join();
     const settings = settingsOf(this.#system);
     const settingsHash = hash('sha256', JSON.stringify(settings));
-    const start = from?.epoch === epoch ? this.#recent.length - (this.#changes - from.changes) : -1;
-    const changed = (start < 0 ? [] : this.#recent.slice(start))
-      .values()
-      .map(([name, key]): Entry => [name, key, tables.get(name)?.read(key)]);
-    const [entries = [], more] = batchesOf(changed);
+    const isKnown = from?.epoch === epoch && this.#changes - from.changes <= changesMax;
+    const [entries = []] = isKnown ? batchesOf(this.#changedSince(from.changes)) : [];
+    const changes = (from?.changes ?? 0) + entries.length;
+    const hasMore = changes < this.#changes;
+    const isListed = isKnown && (!hasMore || from.readsMore);
+    const digests = tables.entries().map(([name, table]) => [name, table.digests?.()] as const);
     return {
-      position: { epoch, changes: this.#changes, settingsHash },
+      position: { epoch, changes: isListed ? changes : this.#changes, settingsHash },
       tables: [...tables.keys()],
-      entries: start < 0 || more !== undefined ? null : entries,
+      ...(isListed
+        ? { entries, hasMore }
+        : { entries: null, digests: Object.fromEntries(digests) }),
       settings: settingsHash === from?.settingsHash ? null : settings,
       reload: this.#reload,
     };
   }
 
-  /** One page of all entries. */
-  async page(cursor: string): Promise<Page<Entry>> {
+  /** One page of all entries, or of those in some buckets. */
+  async page(request: PageRequest): Promise<Page<Entry>> {
+    const [cursor, buckets] = typeof request === 'string' ? [request, {}] : ['start', request];
     const page = await this.#pager.page(
-      { name: 'entries', items: () => batchesOf(this.#entries()) },
+      { name: 'entries', items: () => batchesOf(this.#entries(buckets)) },
       { cursor, offset: 0, limit: 1 },
     );
     return { ...page, items: page.items.flat() };
@@ -90,16 +109,25 @@ export class ChangeLog {
     this.#pager.close();
   }
 
-  *#entries(): Generator<Entry> {
+  *#changedSince(first: number): Generator<Entry> {
+    const tables = sharedTables(this.#system);
+    for (let number = first; number < this.#changes; number += 1) {
+      const [name, key] = this.#recent[number % changesMax];
+      yield [name, key, tables.get(name)?.read(key)];
+    }
+  }
+
+  *#entries(buckets: Buckets): Generator<Entry> {
     for (const [name, table] of sharedTables(this.#system)) {
-      const entries = Iterator.from(table.keys()).map((key): Entry => [name, key, table.read(key)]);
+      const keys = table.keys(buckets[name] && new Set(buckets[name]));
+      const entries = Iterator.from(keys).map((key): Entry => [name, key, table.read(key)]);
       yield* table.isAtomic ? entries.toArray() : entries;
     }
   }
 
   #add(table: string, key: string): void {
+    this.#recent[this.#changes % changesMax] = [table, key];
     this.#changes += 1;
-    if (this.#recent.push([table, key]) > entriesMax) this.#recent.shift();
   }
 }
 

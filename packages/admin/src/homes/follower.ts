@@ -6,9 +6,8 @@ import type { BanRequest } from '@godwit/broker';
 import type { Timer } from '@godwit/runtime';
 import type { AdminSystem } from '../admin-system.ts';
 import type { ConfigReport } from '../configuration.ts';
-import type { Page } from '../http/pager.ts';
-import type { SharedTable } from '../shared-table.ts';
-import type { ChangeLogPosition, Changes, Entry } from './change-log.ts';
+import type { ChangeLogPosition, Changes } from './change-log.ts';
+import { copyChanges, type Source } from './copy-changes.ts';
 import { applySettings, type SettingsOfAllHomes } from './shared-settings.ts';
 import { sharedTables } from './shared-tables.ts';
 
@@ -19,13 +18,6 @@ const retryMs = 100;
 const patienceMs = 5_000;
 /** Upper bound on bans whose number of ended connections is remembered. */
 const banCountsMax = 1_000;
-
-type Tables = ReadonlyMap<string, SharedTable>;
-
-interface Source {
-  since(position: ChangeLogPosition | null): Promise<Changes>;
-  page(cursor: string): Promise<Page<Entry>>;
-}
 
 interface FirstCopy {
   /** Whether this home has never had a copy, not even in an earlier run. */
@@ -127,10 +119,13 @@ export class Follower {
     const own = sharedTables(this.#system, (ban, count) => this.#countBan(ban, count));
     const tables = new Map([...own].filter(([name]) => changes.tables.includes(name)));
     const entries = tables.size === this.#tableCount ? changes.entries : null;
-    const copy = (): Promise<void> => (entries ? write(tables, entries) : this.#copyAll(tables));
+    let { position } = changes;
+    const copy = async (): Promise<void> => {
+      position = await copyChanges(this.#source, tables, { ...changes, entries });
+    };
     await (this.#system.asOneChange?.(copy) ?? copy());
     this.#tableCount = tables.size;
-    this.#position = changes.position;
+    this.#position = position;
     this.#firstCopy.onCopied();
   }
 
@@ -141,42 +136,8 @@ export class Follower {
     if (isNew) this.reloaded = (await this.#system.configuration.sources?.reload()) ?? null;
   }
 
-  async #copyAll(tables: Tables): Promise<void> {
-    const stale = new Map([...tables].map(([name, table]) => [name, new Set(table.keys())]));
-    const isAtomic = ([name]: Entry): boolean => tables.get(name)?.isAtomic === true;
-    const last: Entry[] = [];
-    let failure: Error | undefined;
-    for (let cursor: Page<Entry>['cursor'] = 'start'; cursor; ) {
-      const page: Page<Entry> = await this.#source.page(cursor);
-      for (const [name, key] of page.items) stale.get(name)?.delete(key);
-      last.push(...page.items.filter(isAtomic));
-      // A full table must not prevent the removals, which make room for the next attempt.
-      await write(
-        tables,
-        page.items.filter(entry => !isAtomic(entry)),
-      ).catch(error => {
-        failure = error;
-      });
-      cursor = page.cursor;
-    }
-    for (const [name, keys] of stale) for (const key of keys) last.push([name, key, null]);
-    await write(tables, last);
-    if (failure !== undefined) throw failure;
-  }
-
   #countBan({ kind, value }: BanRequest, count: number): void {
     const [oldest] = this.#banCounts.set(kind + value, count).keys();
     if (this.#banCounts.size > banCountsMax) this.#banCounts.delete(oldest);
   }
-}
-
-async function write(tables: Tables, entries: readonly Entry[]): Promise<void> {
-  await Promise.all(
-    [...tables].map(([name, table]) => {
-      const values = new Map(
-        entries.filter(([of]) => of === name).map(([, key, value]) => [key, value]),
-      );
-      return table.write([...values]);
-    }),
-  );
 }

@@ -3,7 +3,7 @@ import type { BanRequest, Mesh } from '@godwit/broker';
 import type { AdminSystem } from '../admin-system.ts';
 import type { ConfigReport } from '../configuration.ts';
 import { Problem } from '../http/problem.ts';
-import { ChangeLog, type ChangeLogPosition } from './change-log.ts';
+import { ChangeLog, type ChangeLogPosition, type PageRequest } from './change-log.ts';
 import { Follower } from './follower.ts';
 import { firstHome, type HomeCalls, NoAnswer, type Procedure } from './home-calls.ts';
 
@@ -25,15 +25,15 @@ export class Replication {
     this.#system = system;
     this.#isFirst = calls.network.self === firstHome;
     const since = calls.define('changes', (from: ChangeLogPosition | null) => this.log.since(from));
-    const page = calls.define('entries', (cursor: string) => this.log.page(cursor));
+    const page = calls.define('entries', (request: PageRequest) => this.log.page(request));
     const copied = Promise.withResolvers<void>();
     if (!this.#isFirst) mesh.expectSettings(copied.promise);
     this.#newFollower = () =>
       new Follower(
         system,
         {
-          since: from => since(firstHome, from),
-          page: cursor => page(firstHome, cursor),
+          since: from => since(firstHome, from && { ...from, readsMore: true }),
+          page: request => page(firstHome, request),
         },
         { isMissing: () => mesh.lacksSettings, onCopied: copied.resolve },
       );

@@ -24,7 +24,7 @@ export interface List<T> {
   /** May yield null for an item that it has skipped. */
   items(): Iterable<T | null>;
   isWanted?(item: T): boolean;
-  /** Counts the items; called once for each walk. */
+  /** Counts the items; called once for each walk, before `items`. */
   count?(): Promise<number>;
 }
 

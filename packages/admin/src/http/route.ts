@@ -39,7 +39,15 @@ export interface RouteInput<Q = unknown, B = unknown> {
   skipAudit(): void;
 }
 
-interface RouteInit<Q extends Shape, B extends Shape> {
+/** The type of a schema, with read-only lists. An object may have more fields than its schema names. */
+type Described<T> = T extends readonly (infer Item)[]
+  ? readonly Described<Item>[]
+  : T extends object
+    ? { readonly [Key in keyof T as string extends Key ? never : Key]: Described<T[Key]> } & object
+    : T;
+type Answer<A extends Shape> = Described<z.infer<A>>;
+
+interface RouteInit<Q extends Shape, B extends Shape, A extends Shape> {
   readonly method: ApiRoute['method'];
   readonly path: string;
   readonly summary: string;
@@ -47,13 +55,17 @@ interface RouteInit<Q extends Shape, B extends Shape> {
   readonly query?: Q;
   readonly body?: B;
   readonly bulk?: 'json' | 'lines';
-  readonly answer?: z.ZodType;
-  run(input: RouteInput<z.infer<Q>, z.infer<B>>, system: AdminSystem, parts: AppParts): unknown;
+  readonly answer?: A;
+  run(
+    input: RouteInput<z.infer<Q>, z.infer<B>>,
+    system: AdminSystem,
+    parts: AppParts,
+  ): NoInfer<Answer<A> | Promise<Answer<A>>>;
 }
 
-/** Defines a route, deriving the input types of `run` from the schemas. */
-export function route<Q extends Shape = Shape, B extends Shape = Shape>(
-  init: RouteInit<Q, B>,
+/** Defines a route, and checks the input and the result of `run` against its schemas' types. */
+export function route<Q extends Shape = Shape, B extends Shape = Shape, A extends Shape = Shape>(
+  init: RouteInit<Q, B, A>,
 ): ApiRoute {
   const { query, body, answer, run } = init;
   return { ...init, query, body, answer, run: run as ApiRoute['run'] };

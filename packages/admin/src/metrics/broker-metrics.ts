@@ -39,8 +39,14 @@ type Counted = Exclude<keyof Metrics, 'messagesReceived' | 'messagesSent'>;
 export const brokerMetrics: Readonly<Record<Counted, BrokerMetric>> = {
   connectionsOpen: gauge('connections', 'Open connections, with those that have not sent CONNECT.'),
   connectionsAccepted: counter('connections_accepted', 'Connections accepted.'),
-  connectionsRefused: bound('connections_refused', 'Connections closed unanswered at a bound.'),
-  connectionsRefusedListener: bound('listener_connections_refused', 'Refused: listener full.'),
+  connectionsRefused: bound(
+    'connections_refused',
+    'Connections closed without CONNACK at a limit, such as limits.connectionsMax.',
+  ),
+  connectionsRefusedListener: bound(
+    'listener_connections_refused',
+    "Connections refused at a listener's connectionsMax.",
+  ),
   connectionsRefusedAddress: bound(
     'address_connections_refused',
     'Connections refused at the limit per address.',
@@ -70,18 +76,18 @@ export const brokerMetrics: Readonly<Record<Counted, BrokerMetric>> = {
   bytesReceived: counter('received_bytes', 'Bytes received from clients.'),
   bytesSent: counter('sent_bytes', 'Bytes written to clients.'),
   controlPacketsSent: counter('control_packets_sent', 'Packets sent, other than PUBLISH.'),
-  packetsReceived: counter('packets_received', 'Control packets received.'),
+  packetsReceived: counter('packets_received', 'Packets received, including PUBLISH.'),
   queuedMessages: gauge('memory_queued_messages', 'Messages that wait in memory, in all queues.'),
   queuedBytes: gauge('memory_queued_bytes', 'Bytes of messages that wait in memory.'),
   publishersPaused: bound('publishers_paused', 'Times that reading from a client was paused.'),
   publishersPausedRate: counter('publishers_paused_rate', 'Pauses caused by a rate limit.'),
-  publishesRefusedRate: bound('publishes_refused_rate', 'Messages published too fast.'),
-  topicsResolved: counter('topics_resolved', 'Topics whose subscribers were looked up.'),
-  messagesUnrouted: counter('messages_unrouted', 'Messages without a matching subscriber.'),
-  routesResolved: counter(
-    'routes_resolved',
-    'Times that the subscribers of a topic were looked up anew.',
+  publishesRefusedRate: bound(
+    'publishes_refused_rate',
+    'Messages refused at a publish rate limit, with delivery.publishRatePolicy set to refuse.',
   ),
+  topicsResolved: counter('topics_resolved', 'Lookups of subscribers that missed the route cache.'),
+  messagesUnrouted: counter('messages_unrouted', 'Messages without a matching subscriber.'),
+  routesResolved: counter('routes_resolved', 'Equal to godwit_topics_resolved_total.'),
   routesCached: gauge('routes_cached', 'Topics whose subscribers are remembered.'),
   routeCacheBytes: gauge('route_cache_bytes', 'Approximate size of the route cache.'),
   messagesDroppedSlowClient: { ...dropped('slow_client'), isBound: true },
@@ -96,8 +102,14 @@ export const brokerMetrics: Readonly<Record<Counted, BrokerMetric>> = {
     'messages_reassigned',
     'Messages reassigned to another member of a shared subscription.',
   ),
-  payloadsInvalid: counter('payloads_invalid', 'Payloads too large, or not the UTF-8 they said.'),
-  authenticationsRefused: counter('authentications_refused', 'Clients not let in.'),
+  payloadsInvalid: counter(
+    'payloads_invalid',
+    'Payloads above limits.payloadBytesMax, or wrongly marked as UTF-8.',
+  ),
+  authenticationsRefused: counter(
+    'authentications_refused',
+    'Connections refused because authentication failed.',
+  ),
   authChallengesExceeded: counter(
     'auth_challenges_exceeded',
     'Authentications refused because they needed too many challenges.',
@@ -118,7 +130,10 @@ export const brokerMetrics: Readonly<Record<Counted, BrokerMetric>> = {
   ),
   keepAliveTimeouts: counter('keep_alive_timeouts', 'Connections ended by a keep-alive timeout.'),
   connectTimeouts: bound('connect_timeouts', 'Connections that sent no CONNECT in time.'),
-  connectsCut: bound('connects_cut', 'Connections closed for the memory of unfinished CONNECTs.'),
+  connectsCut: bound(
+    'connects_cut',
+    'Connections closed because incomplete CONNECTs took too much memory (limits.totalConnectBytesMax).',
+  ),
   slowClientsDisconnected: bound(
     'slow_clients_disconnected',
     'Clients disconnected for not reading.',
@@ -157,12 +172,18 @@ export const brokerMetrics: Readonly<Record<Counted, BrokerMetric>> = {
   willsPublished: counter('wills_published', 'Wills published.'),
   retainedMessages: gauge('retained_messages', 'Retained messages.'),
   retainedBytes: gauge('retained_bytes', 'Bytes of retained messages.'),
-  presenceSkipped: bound('presence_skipped', 'Changes of presence not recorded at a bound.'),
+  presenceSkipped: bound(
+    'presence_skipped',
+    "Changes of a client's online state not recorded because of a limit on topics or retained messages.",
+  ),
   certificatesSkipped: bound(
     'sparkplug_births_skipped',
     'Sparkplug births not retained at a bound.',
   ),
-  retainedRefused: bound('retained_refused', 'Messages not retained at a bound.'),
+  retainedRefused: bound(
+    'retained_refused',
+    'Retained messages refused at a limit, such as limits.retainedMessagesMax.',
+  ),
 };
 
 /** Fields that count how often a bound was hit. */

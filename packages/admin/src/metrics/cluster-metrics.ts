@@ -9,14 +9,23 @@ const counter = (name: string, help: string): MetricInfo =>
 export const clusterMetrics: Readonly<Record<string, MetricInfo>> = {
   clusterIsHome: gauge('home', '1 on a node that runs a home, 0 on other nodes.'),
   clusterHomesRunning: gauge('homes_running', 'Homes that this node runs.'),
-  clusterSharesToMove: gauge('shares_to_move', 'Shares that still have to move to another home.'),
+  clusterSharesToMove: gauge(
+    'shares_to_move',
+    'Hash slots (shares) that still have to move to another home.',
+  ),
   clusterHandovers: counter('handovers', 'Homes that this node handed over while it kept running.'),
   clusterHasQuorum: gauge('quorum', '1 while this node reaches a quorum of the log servers.'),
   clusterProblems: gauge('problems', 'Problems that the cluster status lists at this node.'),
   clusterLagRecords: gauge('lag_records', "Log records that this node's copy lacks."),
-  clusterCarried: gauge('carried_connections', 'Connections that this node passes to the home.'),
-  clusterTakeovers: counter('takeovers', 'Times that this node became the home.'),
-  clusterHomeFailures: counter('home_failures', 'Times that this node lost the role of the home.'),
+  clusterCarried: gauge(
+    'carried_connections',
+    'Client connections that this node relays to the home of their session.',
+  ),
+  clusterTakeovers: counter('takeovers', 'Times that this node took over a home.'),
+  clusterHomeFailures: counter(
+    'home_failures',
+    'Times that this node stopped running a home because of a failure.',
+  ),
   clusterCopiesBuilt: counter('copies_built', 'Copies of the data built from the logs.'),
   clusterReplicasDamaged: counter(
     'replicas_damaged',
@@ -28,7 +37,7 @@ export const clusterMetrics: Readonly<Record<string, MetricInfo>> = {
   ),
   clusterWaitsEnded: counter(
     'waits_ended',
-    'Connections closed while they were silent or waited for a home.',
+    'New connections closed before they sent CONNECT, or while they waited for their home.',
   ),
   clusterStreamsEvicted: counter(
     'streams_evicted',

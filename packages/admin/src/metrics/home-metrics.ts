@@ -6,7 +6,7 @@ const metric = (name: string, help: string): MetricInfo =>
   info(`godwit_${name}`, name.endsWith('_total') ? 'counter' : 'gauge', help);
 
 const ofHome: readonly (readonly [MetricInfo, (status: MeshStatus) => number])[] = [
-  [metric('home_shares', 'Shares that a home has, out of 1,024.'), one => one.shares],
+  [metric('home_shares', 'Hash slots (shares) that a home owns, out of 1,024.'), one => one.shares],
   [
     metric('home_moves_total', 'Completed moves of shares away from a home.'),
     one => one.movesCompleted,
@@ -16,7 +16,10 @@ const ofHome: readonly (readonly [MetricInfo, (status: MeshStatus) => number])[]
     one => one.movesAborted,
   ],
   [
-    metric('home_paused_seconds_total', 'Time for which moves have held back publishers.'),
+    metric(
+      'home_paused_seconds_total',
+      'Time that publishers were paused while sessions moved between homes.',
+    ),
     one => one.pausedMs / 1000,
   ],
 ];

@@ -36,7 +36,7 @@ const totalMetrics: readonly TotalMetric[] = [
     ],
   ],
   [
-    info('godwit_sessions_durable', 'gauge', 'Sessions that survive the broker.'),
+    info('godwit_sessions_durable', 'gauge', 'Sessions stored on disk, which survive a restart.'),
     ({ sessionsDurable }) => sessionsDurable,
   ],
   [
@@ -52,7 +52,11 @@ const totalMetrics: readonly TotalMetric[] = [
     ({ inflightMessages }) => inflightMessages,
   ],
   [
-    info('godwit_outbound_bytes', 'gauge', 'Bytes written that clients have not taken.'),
+    info(
+      'godwit_outbound_bytes',
+      'gauge',
+      'Unsent bytes in the output buffers of client connections.',
+    ),
     ({ outboundBytes }) => outboundBytes,
   ],
   [info('godwit_wills', 'gauge', 'Wills that are kept.'), ({ wills }) => wills],
@@ -84,7 +88,7 @@ const processMetrics: readonly (readonly [MetricInfo, (measured: Measured) => Va
     info(
       'godwit_storage_accept_seconds',
       'histogram',
-      'From handing a message to the storage to its being durable; one message at a time.',
+      'Time from handing a message to storage until it is durable. Sampled: only one message is timed at once.',
     ),
     ({ broker }) => broker.latencies.storage,
   ],
@@ -177,7 +181,7 @@ const expiryMetric = info(
 const endingMetric = info(
   'godwit_connections_ended_total',
   'counter',
-  'Connections that their clients did not end, by reason: the name of the reason code in small letters.',
+  "Connections ended other than by the client. The label reason is the MQTT reason code's name in lower case.",
 );
 
 function endedBy({ endings }: Broker): LabelledValue[] {

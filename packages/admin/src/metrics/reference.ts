@@ -19,9 +19,10 @@ export function metricsReference(): string {
 
 <!-- Generated: npm run generate -->
 
-What \`GET /metrics\` of the [admin listener](../operate/monitoring.md) has, in the text format of
-Prometheus. Those of storage are there only with a data directory. With [several homes](../operate/cluster-operation.md#watch-it),
-most series have the label \`home\`.
+The [admin listener](../operate/monitoring.md) serves these metrics at \`GET /metrics\`, in the Prometheus text format.
+\`godwit_storage_*\` needs a data directory. With several [homes](../concepts/glossary.md#home) (shards, on threads or in
+[a cluster](../operate/cluster-operation.md#watch-it)),
+most series have the label \`home\`. The labels \`flow\`, \`stream\` and \`queue\` hold the names that you gave.
 
 | Name | Type | Meaning |
 |---|---|---|

@@ -26,7 +26,7 @@ const statMetrics: Readonly<Record<string, StatMetric>> = {
     'gauge',
     'Bytes of stored messages that await delivery.',
   ),
-  segments: info('godwit_storage_segments', 'gauge', 'Files of the logs.'),
+  segments: info('godwit_storage_segments', 'gauge', "Segment files of the storage's data logs."),
   cleanedBytes: info(
     'godwit_storage_cleaned_bytes_total',
     'counter',

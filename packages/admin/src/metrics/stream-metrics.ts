@@ -22,7 +22,10 @@ const ofStreams: Rows<StreamInfo> = [
     one => one.lagMessages,
   ],
   [
-    counter('stream_dropped', 'Messages that a stream deleted at bytesMax, or missed with QoS 0.'),
+    counter(
+      'stream_dropped',
+      'Messages that a stream (stored topic history) deleted at its bytesMax, plus QoS 0 messages that it could not store.',
+    ),
     one => one.dropped,
   ],
 ];

@@ -17,5 +17,9 @@ export const threadMetrics: Readonly<Record<string, MetricInfo>> = {
     'counter',
     'Slow clients that a thread closed because it held 256 MiB of output from one home.',
   ),
-  doorRestarts: info('godwit_door_restarts_total', 'counter', 'Door threads that have died.'),
+  doorRestarts: info(
+    'godwit_door_restarts_total',
+    'counter',
+    'Restarts of TLS and WebSocket threads (threads.doors) that died.',
+  ),
 };

@@ -121,7 +121,7 @@ const knownAttributes = z.object({
   ),
 });
 
-function described(attributes: Attributes | undefined): object {
+function described(attributes: Attributes | undefined): z.infer<typeof knownAttributes> {
   return { items: [...found(attributes).values()] };
 }
 
@@ -157,10 +157,11 @@ export const clientRoutes: readonly ApiRoute[] = [
         if (sort !== undefined) throw new Problem(400, 'a sorted list has no cursor; use offset');
         const countAll = async (): Promise<number> =>
           (await inspector.search({ ...filter, offset: 0, limit: 0 })).total;
-        return pager.page(
+        const page = await pager.page(
           { name: 'clients', items: () => inspector.scan(filter), count: countAll },
           query,
         );
+        return { ...page, total: page.total! };
       }
       const order = { order: sort, isDescending: query.descending };
       const { items, total } = await inspector.search({ ...filter, ...order, offset, limit });
@@ -297,10 +298,12 @@ export const clientRoutes: readonly ApiRoute[] = [
     query: z.strictObject({ ...pageQuery, filter: text.optional().describe('Exactly this one.') }),
     answer: pageOf(subscription),
     run({ query }, { broker }, { pager }) {
-      const isWanted = ({ filter }: { readonly filter: string }): boolean =>
-        query.filter === undefined || filter === query.filter;
       return pager.page(
-        { name: 'subscriptions', items: () => broker.inspector.allSubscriptions(), isWanted },
+        {
+          name: 'subscriptions',
+          items: () => broker.inspector.allSubscriptions(),
+          isWanted: ({ filter }) => query.filter === undefined || filter === query.filter,
+        },
         query,
       );
     },

@@ -2,7 +2,7 @@
 import { parseTopicFilter } from '@godwit/protocol';
 import { z } from 'zod';
 import type { AdminSystem } from '../admin-system.ts';
-import type { FlowAnswer, FlowTrial } from '../answers.ts';
+import type { FlowAnswer, FlowSample, FlowTrial } from '../answers.ts';
 import { type FlowControl, type FlowInfo, type FlowMessage, flowStates } from '../flow-control.ts';
 import { Problem } from '../http/problem.ts';
 import { type ApiRoute, route } from '../http/route.ts';
@@ -96,7 +96,16 @@ function sampleOf(
   return { ...plain, topic, payload: Buffer.from(payload) };
 }
 
-function shownSample({ topic, payload }: FlowMessage): object {
+/** Casts, because the public type `FlowInfo` declares only some fields of a server's flows. */
+function shownFlow(system: AdminSystem, info: FlowInfo): z.infer<typeof flow> {
+  return { ...info, isStored: isStored(system, info.name) } as z.infer<typeof flow>;
+}
+
+function shownTrial(sample: FlowMessage, result: object): z.infer<typeof trial> {
+  return { message: shownSample(sample), ...result } as z.infer<typeof trial>;
+}
+
+function shownSample({ topic, payload }: FlowMessage): FlowTrial['message'] {
   return { topic, payload: new TextDecoder().decode(payload) };
 }
 
@@ -160,7 +169,7 @@ export const flowRoutes: readonly ApiRoute[] = [
     }),
     run(_, system) {
       const flows = flowsOf(system);
-      const items = flows?.list().map(one => ({ ...one, isStored: isStored(system, one.name) }));
+      const items = flows?.list().map(one => shownFlow(system, one));
       return { isCopy: flows?.isCopy ?? false, items: items ?? [] };
     },
   }),
@@ -189,7 +198,7 @@ export const flowRoutes: readonly ApiRoute[] = [
       skipAudit();
       const run = await refusable(settingsOf(system).flowTrial(name, flow));
       const sample = given ? sampleOf(system, given) : latestMessage(system, name, `${flow.from}`);
-      return { message: shownSample(sample), ...(await done(Promise.resolve(sample).then(run))) };
+      return shownTrial(sample, await done(Promise.resolve(sample).then(run)));
     },
   }),
   route({
@@ -252,7 +261,7 @@ export const flowRoutes: readonly ApiRoute[] = [
     async run(input, system) {
       const { name } = input.params;
       const [flows, found] = find(system, name);
-      const shown = { ...found, isStored: isStored(system, name), samples: flows.samples(name) };
+      const shown = { ...shownFlow(system, found), samples: flows.samples(name) as FlowSample[] };
       return { ...shown, ...(await storedFields(input, system, 'flows')) };
     },
   }),
@@ -337,7 +346,7 @@ export const flowRoutes: readonly ApiRoute[] = [
           (flows.trial ?? flows.test).call(flows, name, body.rule ?? {}, sample),
         ),
       );
-      return { message: shownSample(sample), ...result };
+      return shownTrial(sample, result);
     },
   }),
   route({

@@ -2,6 +2,7 @@
 
 import { z } from 'zod';
 import type { AdminSystem } from '../admin-system.ts';
+import type { DrainAnswer } from '../broker-answers.ts';
 import type { ClusterControl } from '../cluster-view.ts';
 import { withNotify } from '../configuration.ts';
 import { Problem } from '../http/problem.ts';
@@ -27,7 +28,7 @@ const drains = z.object({
   ),
 });
 
-function drainsOf({ broker, cluster }: AdminSystem): z.infer<typeof drains> {
+function drainsOf({ broker, cluster }: AdminSystem): { items: DrainAnswer[] } {
   const names = cluster?.status().nodes.map(({ name }) => name) ?? [undefined];
   const items = names.map(name => ({
     node: name ?? null,

@@ -1,6 +1,7 @@
 /** Routes for retained messages and for publishing. */
 import {
   type Broker,
+  fitsTopicLimits,
   homeOf,
   type Inspector,
   isReserved,
@@ -10,7 +11,7 @@ import {
 import { isValidTopicName, parseTopicFilter } from '@godwit/protocol';
 import { z } from 'zod';
 import type { AdminSystem } from '../admin-system.ts';
-import type { RetainedSummary } from '../broker-answers.ts';
+import type { RetainedSummary, TopicLevel } from '../broker-answers.ts';
 import { Problem } from '../http/problem.ts';
 import { type ApiRoute, route } from '../http/route.ts';
 import { home } from './home-field.ts';
@@ -39,7 +40,7 @@ function summaryOf({ payload, ...rest }: RetainedInfo): RetainedSummary {
 
 const listedPayloadBytesMax = 8192;
 
-function withSmallPayload(message: RetainedInfo): object {
+function withSmallPayload(message: RetainedInfo): RetainedSummary & { payloadBase64?: string } {
   if (message.payload.length > listedPayloadBytesMax) return summaryOf(message);
   return { ...summaryOf(message), payloadBase64: Buffer.from(message.payload).toString('base64') };
 }
@@ -47,7 +48,7 @@ function withSmallPayload(message: RetainedInfo): object {
 /** Payload bytes shown in the topic tree. */
 const previewBytesMax = 256;
 
-function levelOf({ name, message, below }: RetainedLevel): Record<string, unknown> {
+function levelOf({ name, message, below }: RetainedLevel): TopicLevel {
   if (message === null) return { name, message, below };
   const preview = Buffer.from(message.payload.subarray(0, previewBytesMax)).toString('base64');
   return { name, message: { ...summaryOf(message), previewBase64: preview }, below };
@@ -196,7 +197,8 @@ export const messageRoutes: readonly ApiRoute[] = [
       const topic = checkedTopic(body.topic);
       const mismatch = broker.schemaRefusal(topic, bytes, retain);
       if (mismatch !== null) throw new Problem(400, `the payload does not match the ${mismatch}`);
-      if (qos > 0 && isWithinLimits(broker, topic)) {
+      // `publishDurably` applies the clients' limits on topics, which do not bind this API.
+      if (qos > 0 && fitsTopicLimits(topic, broker.limits)) {
         return { isWanted: await publishDurably(broker, [{ topic, payload: bytes, qos, retain }]) };
       }
       const isWanted = publishAtOnce(broker, topic, bytes, { qos, retain });
@@ -245,23 +247,21 @@ export function shownLevel(
   prefix: string | null,
   level: RetainedLevel,
   hasLeaf = false,
-): object {
+): TopicLevel {
   return { ...levelOf(level), ...(hasLeaf && { only: onlyLeaf(inspector, prefix, level) }) };
 }
 
 /** The retained message below `level` if there is exactly one, or else null. */
-function onlyLeaf(inspector: Inspector, prefix: string | null, level: RetainedLevel): unknown {
+function onlyLeaf(
+  inspector: Inspector,
+  prefix: string | null,
+  level: RetainedLevel,
+): TopicLevel['message'] {
   if (level.below !== 1) return null;
   const path = prefix === null ? level.name : `${prefix}/${level.name}`;
   const [child] = inspector.retainedLevels(path, 0, 1);
   if (child === undefined) return null;
   return child.message === null ? onlyLeaf(inspector, path, child) : levelOf(child).message;
-}
-
-/** `publishDurably` applies the clients' limits on topics, which do not bind this API. */
-function isWithinLimits({ limits }: Broker, topic: string): boolean {
-  const { topicBytesMax, topicLevelsMax } = limits;
-  return Buffer.byteLength(topic) <= topicBytesMax && topic.split('/').length <= topicLevelsMax;
 }
 
 /** @returns whether the message has a subscriber */

@@ -21,14 +21,16 @@ export const pageQuery: {
     .describe('To read a long list: `start`, then `cursor` of the previous page.'),
 };
 
-export const nextCursor: z.ZodType = z
+export const nextCursor: z.ZodOptional<z.ZodNullable<z.ZodString>> = z
   .string()
   .nullable()
   .optional()
   .describe('If the request has a cursor: that of the next page; null after the last.');
 
 /** The schema of a page. */
-export function pageOf(item: z.ZodType): z.ZodType {
+export function pageOf<Item>(
+  item: z.ZodType<Item>,
+): z.ZodType<{ items: Item[]; next: number | null }> {
   return z.object({
     items: z.array(item),
     next: z.int().nullable().describe('`offset` of the next page; null after the last.'),

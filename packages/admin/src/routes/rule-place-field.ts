@@ -1,7 +1,8 @@
 /** The place of an access rule, as the API describes it. */
 import { z } from 'zod';
+import type { Explanation } from '../explanation.ts';
 
-export const rulePlace: z.ZodType = z
+export const rulePlace: z.ZodOptional<z.ZodType<Explanation['rulePlace']>> = z
   .object({
     place: z.string(),
     source: z.enum(['file', 'rule-set', 'user', 'token', 'service']),

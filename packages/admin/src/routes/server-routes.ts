@@ -1,6 +1,6 @@
 /** Routes for the server's status, metrics and audit log. */
 import { z } from 'zod';
-import type { StatusAnswer } from '../broker-answers.ts';
+import type { MetricAnswer, StatusAnswer } from '../broker-answers.ts';
 import { type ApiRoute, route } from '../http/route.ts';
 import { measuredAlarms } from '../metrics/alarm-metrics.ts';
 import { measure } from '../metrics/measure.ts';
@@ -28,7 +28,7 @@ const metric = z.object({
 });
 
 /** A measurement as `GET /metrics` reports it. */
-export function shownMetric({ info: { name, type, help }, values }: Measurement): object {
+export function shownMetric({ info: { name, type, help }, values }: Measurement): MetricAnswer {
   const info = { name, type, help };
   if (!('bounds' in values)) return { ...info, values: [...values], histogram: null };
   const { count, sum, bounds, counts } = values;
@@ -62,6 +62,7 @@ export const serverRoutes: readonly ApiRoute[] = [
           poolBytes: z.number(),
           cacheBytes: z.number(),
           holders: z.record(z.string(), z.number()),
+          heapOption: z.string().optional(),
         })
         .optional()
         .describe('The memory budget, the pool that its holders share, and the bytes of each.'),

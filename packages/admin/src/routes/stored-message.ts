@@ -16,12 +16,14 @@ export const storedMessageShape: z.ZodRawShape = {
   properties: z.record(z.string(), z.unknown()).describe('Of MQTT 5; `correlationData` in Base64.'),
 };
 
-export const nextCursor: z.ZodType = z
+export const nextCursor: z.ZodNullable<z.ZodString> = z
   .string()
   .nullable()
   .describe('The `cursor` for the next page; null at the end. A page before it may be empty.');
 
-export function shownMessage(message: StoredMessage): MessageAnswer {
+export function shownMessage<Message extends StoredMessage>(
+  message: Message,
+): MessageAnswer<Message> {
   const { payload, properties } = message;
   const encoding = isUtf8(payload) ? 'utf8' : 'base64';
   const { correlationData: data } = properties;

@@ -8,6 +8,7 @@ import { certificateAlarms } from '../certificates.ts';
 import type { ClusterStatus } from '../cluster-view.ts';
 import { brokerMetrics } from '../metrics/broker-metrics.ts';
 import { storageAlarms } from '../storage-facts.ts';
+import { growthAlarms } from './growth-alarms.ts';
 import { loginAlarms } from './login-alarms.ts';
 import { takeMemoryAlarms } from './memory-refusals.ts';
 import type { Stats } from './stats.ts';
@@ -41,6 +42,7 @@ export function alarmsOf(system: AdminSystem, stats: Stats): readonly Alarm[] {
     const description = labels === undefined ? help : `${help.slice(0, -1)}: ${labels.reason}.`;
     alarms.push(brokerAlarm('limit-hit', { counter, description, count }));
   }
+  alarms.push(...growthAlarms(system));
   return alarms.map(withNextStep);
 }
 

@@ -14,12 +14,15 @@ const nameLengthMax = 200;
 const unprintable = /\p{C}/gu;
 /** Upper bound on the holders that the status lists. */
 const listedMax = 9;
+/** A polled status searches for at most one part in this many of the time. An alarm searches more often. */
+const restFactor = 200;
 
 /** The search visits everything, so the status leaves it out while half of the pool is free. */
 export async function holdersForStatus({ memory, inspector }: Broker): Promise<ShownHolder[]> {
   if (inspector.phase === 'starting') return [];
   const used = Object.values(memory.holders).reduce((sum, bytes) => sum + bytes, 0);
-  return 2 * used < memory.poolBytes ? [] : shownHolders(await inspector.largestHolders.find());
+  if (2 * used < memory.poolBytes) return [];
+  return shownHolders(await inspector.largestHolders.find(restFactor));
 }
 
 /** Adds up the holders that several homes have named, and describes them, the largest first. */

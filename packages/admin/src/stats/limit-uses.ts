@@ -1,6 +1,6 @@
 /** How much of each bound is used, and which counter tells how often it was hit. */
 
-import type { Metrics, Totals } from '@godwit/broker';
+import { limitCounters, type Metrics, type Totals } from '@godwit/broker';
 import type { AdminSystem } from '../admin-system.ts';
 import { countWithoutMemory, memoryRefusals } from './memory-refusals.ts';
 
@@ -33,46 +33,10 @@ const usedBy: Readonly<Record<string, (now: Now) => number | undefined>> = {
   'storage.bytesMax': ({ engine }) => engine.entryBytes,
 };
 
-const countedBy: Readonly<Record<string, keyof Metrics>> = {
-  'limits.connectionsMax': 'connectionsRefused',
-  'limits.connectionsPerAddressMax': 'connectionsRefusedAddress',
-  'limits.connectionsPerUsernameMax': 'connectionsRefusedUsername',
-  'limits.connectsPerSecond': 'connectsRefusedRate',
-  'limits.connectsPerSecondPerAddress': 'connectsRefusedRate',
-  'limits.packetBytesMax': 'packetsRefusedSize',
-  'limits.subscribeBytesMax': 'packetsRefusedSize',
-  'limits.connectBytesMax': 'packetsRefusedSize',
-  'limits.receiveMaximum': 'publishesRefusedInflight',
-  'limits.topicAliasMaximum': 'publishesRefusedAlias',
-  'limits.maximumQoS': 'publishesRefusedQoS',
-  'limits.topicBytesMax': 'publishesRefusedTopic',
-  'limits.topicLevelsMax': 'publishesRefusedTopic',
-  'limits.publishMessagesPerSecond': 'publishersPausedRate',
-  'limits.publishBytesPerSecond': 'publishersPausedRate',
-  'limits.subscribesPerSecond': 'publishersPausedRate',
-  'limits.flappingConnectsMax': 'clientsFlapping',
-  'limits.connectTimeoutMs': 'connectTimeouts',
-  'limits.totalConnectBytesMax': 'connectsCut',
-  'limits.authChallengesMax': 'authChallengesExceeded',
-  'limits.hookTimeoutMs': 'hookTimeouts',
-  'limits.sessionsMax': 'sessionsRefused',
-  'limits.sessionsPerUsernameMax': 'sessionsRefused',
-  'limits.subscriptionsPerSessionMax': 'subscriptionsRefused',
-  'limits.wildcardSubscriptionsPerSessionMax': 'subscriptionsRefused',
-  'limits.subscriptionsMax': 'subscriptionsRefused',
-  'limits.filterBytesMax': 'subscriptionsRefused',
-  'limits.attributeBytesMax': 'attributesRefused',
-  'limits.queueMessagesMax': 'messagesDroppedQueueFull',
-  'limits.queueBytesMax': 'messagesDroppedQueueFull',
-  'limits.totalQueueMessagesMax': 'messagesDroppedQueueFull',
-  'limits.totalQueueBytesMax': 'messagesDroppedQueueFull',
-  'limits.outboundBytesMax': 'messagesDroppedSlowClient',
-  'limits.totalOutboundBytesMax': 'messagesDroppedSlowClient',
-  'limits.slowClientTimeoutMs': 'slowClientsDisconnected',
-  'limits.loopDelayMaxMs': 'connectsRefusedBusy',
-  'limits.memoryBytesMax': 'connectsRefusedBusy',
-  'limits.retainedMessagesMax': 'retainedRefused',
-  'limits.retainedBytesMax': 'retainedRefused',
+const countedBy: Readonly<Record<string, keyof Metrics | null>> = {
+  ...Object.fromEntries(
+    Object.entries(limitCounters).map(([name, counter]) => [`limits.${name}`, counter]),
+  ),
   'storage.bytesMax': 'messagesDroppedStorageFull',
 };
 

@@ -55,7 +55,8 @@ function* allEnds(
   { users, broker }: AdminSystem,
   nowMs: number,
 ): Generator<End[], void, undefined> {
-  for (const user of users?.list() ?? []) yield endsOfUser(user, nowMs);
+  if (users?.hasEnds !== false)
+    for (const user of users?.list() ?? []) yield endsOfUser(user, nowMs);
   for (const { client } of broker.inspector.connected()) yield endsOfClient(client, nowMs);
 }
 

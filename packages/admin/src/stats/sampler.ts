@@ -22,6 +22,8 @@ const rates = [
 ] as const;
 
 const sums = ['queuedMessages', 'inflightMessages', 'outboundBytes'] as const;
+/** The totals are counted again after a second for this many sessions: about 1 % of a core. */
+const sessionsPerSecond = 50_000;
 
 export interface Sample {
   /** Wall time in milliseconds. */
@@ -49,6 +51,8 @@ export class Sampler {
   readonly #loopDelay: HistogramDelta;
   #before: Metrics;
   #beforeMs: number;
+  #totals: Sample['totals'] = null;
+  #totalsDueMs = 0;
 
   constructor(system: AdminSystem, process: ProcessWatch) {
     const { delivery, storage, connect } = system.broker.latencies;
@@ -93,8 +97,12 @@ export class Sampler {
     };
     this.#before = metrics;
     this.#beforeMs = nowMs;
-    const totals = hasTotals ? await broker.inspector.totals() : null;
-    return { ...sample, totals: totals && record(sums, name => totals[name]) };
+    if (hasTotals && nowMs >= this.#totalsDueMs) {
+      const totals = await broker.inspector.totals();
+      this.#totals = record(sums, name => totals[name]);
+      this.#totalsDueMs = nowMs + 1000 * Math.floor(metrics.sessions / sessionsPerSecond);
+    }
+    return { ...sample, totals: hasTotals ? this.#totals : null };
   };
 }
 

@@ -4,14 +4,19 @@ import type { UserDirectory, UserInfo } from '../admin-system.ts';
 import { Problem } from '../http/problem.ts';
 import { byteOrderMark, csvLines } from './csv-text.ts';
 
-/** Users that are written before other work gets a turn. */
+/** Users that are read or written before other work gets a turn. */
 const usersAtOnce = 1000;
 /** Upper bound on rows times columns. */
 const cellsMax = 10_000_000;
 
 export async function exportUsers(store: UserDirectory, clock: Clock): Promise<string> {
-  const users = [...store.list()];
-  const keys = [...new Set(users.flatMap(({ attributes = {} }) => Object.keys(attributes)))].sort();
+  const users: UserInfo[] = [];
+  const names = new Set<string>();
+  for (const user of store.list()) {
+    for (const key of Object.keys(user.attributes ?? {})) names.add(key);
+    if (users.push(user) % usersAtOnce === 0) await new Promise<void>(next => clock.defer(next));
+  }
+  const keys = [...names].sort();
   const header = ['name', 'groups', 'clientId', 'disabled', ...keys.map(key => `attr.${key}`)];
   if (users.length * header.length > cellsMax) {
     throw new Problem(

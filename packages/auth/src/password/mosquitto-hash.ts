@@ -42,6 +42,11 @@ export function mosquittoCheck(text: string): PasswordCheck | null {
     : { check: async password => timingSafeEqual(await derive(password, ...settings), expected) };
 }
 
+/** Whether the text is a valid `$6$` hash in its usual form. This costs less than to decode it. */
+export function isSaltedHash(text: string): boolean {
+  return /^\$6\$[A-Za-z0-9+/]+={0,2}\$[A-Za-z0-9+/]{86}==$/.test(text);
+}
+
 /** The `$6$` hash of a password. Never use it for a password that a person has chosen. */
 export function saltedHash(password: string, salt: Uint8Array): string {
   return `$6$${Buffer.from(salt).toString('base64')}$${sha512(password, salt).toString('base64')}`;

@@ -90,7 +90,7 @@ export class PasswordAuthenticator implements Authenticator {
    * @param user has the hash of the password that the client has used
    */
   #known(username: string, user: User | undefined, clientId: string): Omit<Allowed, 'verdict'> {
-    const now = (): User | undefined => this.users.find(username);
+    const now = this.users.follow?.(username) ?? (() => this.users.find(username));
     const { hash, attributes } = user ?? {};
     const live = {
       groups: () => now()?.groups ?? [],

@@ -14,6 +14,11 @@ export interface UserList {
   names?(): Iterable<string>;
   find(username: string): User | undefined;
   /**
+   * Returns a function that gives the user as it is now, and the same object until the user changes.
+   * A list needs this method only if `find` makes new objects.
+   */
+  follow?(username: string): () => User | undefined;
+  /**
    * The user whose hash an unknown name is checked against, so that the check takes the usual time.
    * A name always gets the same decoy. Undefined if the list is empty.
    */
@@ -23,11 +28,7 @@ export interface UserList {
 }
 
 /** Upper bound on decoys. They are real users, so their hashes are of the kinds in use. */
-const decoysMax = 1024;
-
-export function decoysOf(users: ReadonlyMap<string, User>): readonly User[] {
-  return Array.from(users.values().take(decoysMax));
-}
+export const decoysMax = 1024;
 
 /** The users from the last successful read of a password file. */
 export class PasswordFile implements UserList {
@@ -60,6 +61,6 @@ export class PasswordFile implements UserList {
   async reload(): Promise<void> {
     const text = decodeText(await readFile(this.#file));
     this.#users = parseUsers(this.#file, text, this.#skipsInvalid ? () => {} : undefined);
-    this.#decoys = decoysOf(this.#users);
+    this.#decoys = this.#users.values().take(decoysMax).toArray();
   }
 }

@@ -108,6 +108,55 @@ suite('UserStore', () => {
     deepEqual([...store.list()], []);
   });
 
+  test('users that the memory has no room for are refused, but not a revocation or a copy', async () => {
+    let used = 0;
+    const memory = {
+      roomBytes: () => 1000 - used,
+      set(bytes: number) {
+        used = bytes;
+      },
+    };
+    const table = Object.assign(new MemoryTable(), { memory });
+    const store = await opened(table);
+    const hash = await cheap;
+    const users = [...'abcdefgh'].map(name => ({ name, hash }));
+    await rejects(store.putAll(users), /no user was stored: .* needs 2 kB, .* has 1 kB left/);
+    deepEqual([store.size, table.values.size, used], [0, 0, 0]);
+    await store.records.write(users.map(({ name }) => [name, { hash, groups: [] }]));
+    await rejects(store.put('new', { hash }), /memory budget/);
+    await rejects(store.put('a', { attributes: { long: 'x'.repeat(2000) } }), /memory budget/);
+    await store.put('a', { disabled: true });
+    const before = used;
+    used = 0;
+    equal((await opened(table)).size, users.length);
+    equal(used, before);
+    for (const { name } of users) await store.remove(name);
+    equal(used, 0);
+  });
+
+  test('a followed user stays the same object until that user changes', async () => {
+    const store = await opened(new MemoryTable());
+    const hash = await cheap;
+    const now = store.follow('ada');
+    equal(now(), undefined);
+    await store.put('ada', { hash });
+    const first = now();
+    await store.putAll(Array.from({ length: 3000 }, (_, at) => ({ name: `user${at}`, hash })));
+    for (const name of store.records.keys()) store.find(name);
+    equal(store.find('ada') === first, false, 'the store keeps only some users decoded');
+    equal(now(), first);
+    await store.put('ada', { disabled: true });
+    equal(now()?.disabled, true);
+    await store.remove('ada');
+    equal(now(), undefined);
+  });
+
+  test('a record that no login could decode stops the start', async () => {
+    const table = new MemoryTable();
+    table.values.set('ada', Buffer.from('{"hash":"$6$AAAA$AAAA","groups":[]}'));
+    await rejects(opened(table), /"ada": a hash of an unknown kind/);
+  });
+
   test('nobody is let in by a store that is not open', async () => {
     const store = new UserStore(new Gate({ runningMax: 2, waitingMax: 10 }));
     const users = new PasswordAuthenticator(store, new Gate({ runningMax: 2, waitingMax: 10 }));

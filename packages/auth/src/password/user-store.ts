@@ -4,21 +4,21 @@
  */
 
 import { isDeepStrictEqual } from 'node:util';
-import { formatOfUser } from '@godwit/broker';
+import { type Awaitable, formatOfUser, type UserMemory } from '@godwit/broker';
 import { type Clock, callGuarded, Serializer, systemClock, warnOnce } from '@godwit/runtime';
-import { decoyOf } from '../chain/decoy.ts';
 import type { Gate } from '../chain/gate.ts';
 import { argon2Hash } from './argon2-hash.ts';
 import { fastHash, generatePassword, looksGenerated } from './generate-password.ts';
 import { joinedHash } from './hex-hash.ts';
+import { LoadedUsers } from './loaded-users.ts';
+import { userBytes } from './packed-users.ts';
 import { PasswordEnds } from './password-ends.ts';
 import { type User, userOf } from './user-file.ts';
-import { decoysOf, type UserList } from './user-list.ts';
+import type { UserList } from './user-list.ts';
 import {
   changedUser,
   checkUser,
   type StoredUser,
-  storedUser,
   type UserChange,
   UserFieldError,
   type UserFields,
@@ -37,15 +37,21 @@ export interface UserTable {
   load(): AsyncIterable<{ readonly key: string; readonly bytes: Uint8Array }>;
   /** Called before a user is stored with more than a hash and groups, with the data format for that. */
   raiseFormat?(format?: number): Promise<void> | undefined;
+  /** The memory budget that the users count against. */
+  readonly memory?: UserMemory;
 }
 
 type RecordChange = readonly [name: string, record: UserRecord | null];
 type NamedChange = UserChange & { readonly name: string };
-type Write = readonly [name: string, user: StoredUser | null];
+/** A record as it is stored, and the data format that it needs. Null removes the user. */
+type Write = readonly [name: string, json: Uint8Array | null, format: number];
 
 /** The stored records by user name, for keeping one store equal to another. */
 interface UserRecords {
-  keys(): Iterable<string>;
+  /** @param buckets lists only the users of these buckets */
+  keys(buckets?: ReadonlySet<number>): Iterable<string>;
+  /** The digest of each bucket of users. Equal digests stand for equal records. */
+  digests(): readonly string[];
   read(name: string): UserRecord | null;
   /** Stores the records that differ, in one batch. Null removes a user. */
   write(changes: readonly RecordChange[]): Promise<void>;
@@ -53,35 +59,43 @@ interface UserRecords {
   watch(listener: (name: string) => void): void;
 }
 
-const usersMax = 1_000_000;
+/** The users of a batch that are checked before other work gets a turn. */
+const usersAtOnce = 1000;
+/** A user's record may grow by this many bytes in a full memory, so that it can always be revoked. */
+const assuredBytes = 1024;
 /** A valid hash that no password matches. */
 const unusableHash = `$6$AAAA$${'A'.repeat(86)}==`;
 
 export class UserStore implements UserList {
   readonly name: string;
   readonly hasRights: boolean = true;
+  /** The most users that can be stored. */
+  readonly sizeMax: number = 1_000_000;
   /** Makes a password for a change with `isRandom`. */
   readonly generatePassword: () => string = generatePassword;
   readonly joinedHash: typeof joinedHash = joinedHash;
   readonly #gate: Gate;
   readonly #clock: Clock;
   readonly #ends: PasswordEnds;
-  readonly #users: Map<string, StoredUser>;
+  readonly #users: LoadedUsers;
   #table: UserTable | null;
-  #decoys: readonly User[];
   /** Changes run one at a time, so none builds on stale data. */
   readonly #changes = new Serializer();
   #onChange: (usernames: readonly string[]) => unknown;
   readonly #watchers: ((name: string) => void)[] = [];
 
   readonly records: UserRecords = {
-    keys: () => this.#users.keys(),
-    read: name => this.find(name)?.record ?? null,
+    keys: buckets => this.#users.packed.names(buckets),
+    digests: () => this.#users.packed.digests.list(),
+    read: name => this.#opened() && this.#users.recordOf(name),
+    // A copy does not ask the memory budget, because all homes must know the same users.
     write: changes =>
       this.#change(() =>
-        changes
-          .filter(([name, record]) => !isDeepStrictEqual(this.records.read(name), record))
-          .map(([name, record]) => [name, record && readUser(name, record, this.#clock)]),
+        changes.flatMap(([name, record]) => {
+          if (isDeepStrictEqual(this.records.read(name), record)) return [];
+          if (record !== null) this.#users.check(name, record);
+          return [writeOf(name, record)];
+        }),
       ),
     watch: listener => void this.#watchers.push(listener),
   };
@@ -97,9 +111,8 @@ export class UserStore implements UserList {
     );
     this.name = 'store';
     this.#gate = gate;
-    this.#users = new Map();
+    this.#users = new LoadedUsers(clock);
     this.#table = null;
-    this.#decoys = [];
     this.#onChange = () => {};
   }
 
@@ -116,10 +129,20 @@ export class UserStore implements UserList {
   /** Loads the users from a table. Call it once, before use. Rejects if the table does. */
   async open(table: UserTable): Promise<void> {
     for await (const { key, bytes } of table.load()) {
-      this.#set(key, readUser(key, JSON.parse(new TextDecoder().decode(bytes)), this.#clock));
+      this.#users.check(key, this.#set(key, bytes)!);
     }
     this.#table = table;
-    this.#decoys = decoysOf(this.#users);
+    table.memory?.set(this.#users.packed.bytes);
+  }
+
+  /** The number of users. */
+  get size(): number {
+    return this.#users.packed.size;
+  }
+
+  /** Whether any user has a certificate or an old password. */
+  get hasEnds(): boolean {
+    return this.#users.withEnds > 0;
   }
 
   /** Stops the timer that runs while a user has an old password. */
@@ -129,12 +152,12 @@ export class UserStore implements UserList {
 
   /** Yields the users in the order in which they were first added. */
   *list(): Generator<UserInfo, void, undefined> {
-    for (const name of this.#users.keys()) yield this.get(name)!;
+    for (const name of this.records.keys()) yield this.get(name)!;
   }
 
   get(name: string): UserInfo | undefined {
-    const user = this.#users.get(name);
-    return user && infoOf(name, user);
+    const record = this.#users.recordOf(name);
+    return record === null ? undefined : infoOf(name, record, this.#clock);
   }
 
   /** The user as it would be after a change. @throws RangeError for an invalid name or field */
@@ -142,7 +165,7 @@ export class UserStore implements UserList {
     checkUser(name, change);
     const hash = change.password === undefined ? change.hash : unusableHash;
     const unhashed = { ...change, hash, isRandom: false };
-    return infoOf(name, changedUser(name, this.records.read(name), unhashed, this.#clock));
+    return infoOf(name, this.#changed(name, unhashed), this.#clock);
   }
 
   /**
@@ -181,7 +204,7 @@ export class UserStore implements UserList {
     await this.#change(() => {
       isNew = !this.#users.has(name);
       check?.(!isNew);
-      return [[name, changedUser(name, this.records.read(name), { ...change, hash }, this.#clock)]];
+      return this.#admitted([writeOf(name, this.#changed(name, { ...change, hash }))]);
     });
     return isNew;
   }
@@ -211,11 +234,15 @@ export class UserStore implements UserList {
     users: readonly NamedChange[],
     onPlanned?: (changedNames: readonly string[]) => void,
   ): Promise<void> {
-    await this.#change(() => {
-      const writes = users.map(({ name, ...fields }, at) => this.#imported(name, fields, at));
-      const changed = [...new Map(writes)].filter(
-        ([name, user]) => !isDeepStrictEqual(this.records.read(name), user!.record),
-      );
+    await this.#change(async () => {
+      const writes = new Map<string, Write>();
+      for (const [at, { name, ...fields }] of users.entries()) {
+        if ((at + 1) % usersAtOnce === 0) await new Promise<void>(next => this.#clock.defer(next));
+        const record = this.#imported(name, fields, at);
+        if (isDeepStrictEqual(this.records.read(name), record)) writes.delete(name);
+        else writes.set(name, writeOf(name, record));
+      }
+      const changed = this.#admitted([...writes.values()]);
       onPlanned?.(changed.map(([name]) => name));
       return changed;
     });
@@ -230,7 +257,7 @@ export class UserStore implements UserList {
     await this.#change(() => {
       exists = this.#users.has(name);
       if (exists) check?.();
-      return exists ? [[name, null]] : [];
+      return exists ? [writeOf(name, null)] : [];
     });
     return exists;
   }
@@ -243,17 +270,40 @@ export class UserStore implements UserList {
   /** @throws Error before {@link open} */
   find(username: string): StoredUser | undefined {
     this.#opened();
-    return this.#users.get(username);
+    return this.#users.find(username);
+  }
+
+  follow(username: string): () => StoredUser | undefined {
+    return this.#users.follow(username);
   }
 
   decoy(username: string): User | undefined {
-    return decoyOf(this.#decoys, username);
+    return this.#users.decoy(username);
   }
 
-  #imported(name: string, fields: UserChange, at: number): Write {
+  #changed(name: string, change: UserChange): UserRecord {
+    return changedUser(name, this.records.read(name), change, this.#clock).record;
+  }
+
+  /** @throws RangeError if the memory budget has no room for the writes */
+  #admitted(writes: readonly Write[]): readonly Write[] {
+    let bytes = 0;
+    for (const [name, json] of writes) {
+      const old = this.#users.packed.get(name);
+      const growth = userBytes(name, json) - userBytes(name, old);
+      if (old === null || growth > assuredBytes) bytes += growth;
+    }
+    const room = Math.max(0, this.#opened().memory?.roomBytes(writes.length === 1) ?? bytes);
+    if (bytes <= room) return writes;
+    throw new RangeError(
+      `no user was stored: this change needs ${Math.ceil(bytes / 1000)} kB, and the memory budget has ${Math.floor(room / 1000)} kB left for users; remove users, or give the broker more memory (limits.memoryBudgetBytes)`,
+    );
+  }
+
+  #imported(name: string, fields: UserChange, at: number): UserRecord {
     try {
       checkUser(name, fields);
-      return [name, changedUser(name, this.records.read(name), fields, this.#clock)];
+      return this.#changed(name, fields);
     } catch (error) {
       if (!(error instanceof UserFieldError)) throw error;
       const [{ field, message }] = error.issues;
@@ -262,10 +312,10 @@ export class UserStore implements UserList {
   }
 
   /** Stores the writes of `plan` in its turn, then has the clients of those users checked again. */
-  async #change(plan: () => readonly Write[]): Promise<void> {
+  async #change(plan: () => Awaitable<readonly Write[]>): Promise<void> {
     const changed: string[] = [];
     try {
-      await this.#changes.run(() => this.#store(this.#opened(), plan(), changed));
+      await this.#changes.run(async () => this.#store(this.#opened(), await plan(), changed));
     } finally {
       if (changed.length > 0) await this.#onChange(changed);
     }
@@ -273,44 +323,40 @@ export class UserStore implements UserList {
 
   async #store(table: UserTable, writes: readonly Write[], changed: string[]): Promise<void> {
     const growth = writes.reduce(
-      (sum, [name, user]) => sum + Number(user !== null) - Number(this.#users.has(name)),
+      (sum, [name, json]) => sum + Number(json !== null) - Number(this.#users.has(name)),
       0,
     );
-    if (this.#users.size + growth > usersMax) {
-      throw new RangeError(`there are ${this.#users.size} users already; the most is ${usersMax}`);
+    if (growth > 0 && this.size + growth > this.sizeMax) {
+      throw new RangeError(`there are ${this.size} users already; the most is ${this.sizeMax}`);
     }
-    const format = writes.reduce(
-      (most, [, user]) =>
-        Math.max(most, formatOfUser(Object.keys(user?.record ?? {}), user?.record)),
-      0,
-    );
+    const format = writes.reduce((most, [, , needed]) => Math.max(most, needed), 0);
     if (format > 0) await table.raiseFormat?.(format);
-    const put = async ([name, user]: Write): Promise<void> =>
-      table.put(name, user && new TextEncoder().encode(JSON.stringify(user.record)));
+    const put = async ([name, json]: Write): Promise<void> => table.put(name, json);
     const results = await Promise.allSettled(writes.map(put));
     const failure = results.find(result => result.status === 'rejected');
     let stored = writes.filter((_, at) => results[at].status === 'fulfilled');
     if (failure !== undefined) {
       // Take the stored part back. A write that cannot be taken back stays in force.
       const undone = await Promise.allSettled(
-        stored.map(([name]) => put([name, this.#users.get(name) ?? null])),
+        stored.map(([name]) => put(writeOf(name, this.records.read(name)))),
       );
       stored = stored.filter((_, at) => undone[at].status === 'rejected');
     }
-    for (const [name, user] of stored) {
+    for (const [name, json] of stored) {
       // A new user may have clients already, which another authenticator has let in.
       changed.push(name);
-      this.#set(name, user);
+      this.#set(name, json);
       for (const watcher of this.#watchers) watcher(name);
     }
-    this.#decoys = decoysOf(this.#users);
+    table.memory?.set(this.#users.packed.bytes);
     if (failure !== undefined) throw failure.reason;
   }
 
-  #set(name: string, user: StoredUser | null): void {
-    if (user === null) this.#users.delete(name);
-    else this.#users.set(name, user);
-    this.#ends.set(name, user?.old?.()?.untilMs);
+  #set(name: string, json: Uint8Array | null): UserRecord | null {
+    const record = this.#users.set(name, json);
+    const untilMs = record?.oldPassword?.expiresAtMs;
+    this.#ends.set(name, untilMs && untilMs > this.#clock.wallMs() ? untilMs : undefined);
+    return record;
   }
 
   #opened(): UserTable {
@@ -319,15 +365,15 @@ export class UserStore implements UserList {
   }
 }
 
-function infoOf(name: string, user: StoredUser): UserInfo {
-  const { hash: _, oldPassword, ...fields } = user.record;
-  if (oldPassword === undefined || !user.old?.()) return { name, ...fields };
+function infoOf(name: string, record: UserRecord, clock: Clock): UserInfo {
+  const { hash: _, oldPassword, ...fields } = record;
+  if (oldPassword === undefined || oldPassword.expiresAtMs <= clock.wallMs())
+    return { name, ...fields };
   const { validFromMs, expiresAtMs } = oldPassword;
   return { name, ...fields, oldPassword: { validFromMs, expiresAtMs } };
 }
 
-function readUser(name: string, record: UserRecord, clock: Clock): StoredUser {
-  const user = storedUser(name, record, clock);
-  if (user !== null) return user;
-  throw new Error(`user ${JSON.stringify(name)}: a hash of an unknown kind`);
+function writeOf(name: string, record: UserRecord | null): Write {
+  if (record === null) return [name, null, 0];
+  return [name, Buffer.from(JSON.stringify(record)), formatOfUser(Object.keys(record), record)];
 }

@@ -272,7 +272,7 @@ export abstract class ReadingSide extends SendingSide {
           waitMs = rate.fill();
           if (waitMs > 0) break;
         }
-        if ((!isPublish || (packets & turnCheckMask) === 0) && turns.isOver) break;
+        if ((!isPublish || turns.isEnded || (packets & turnCheckMask) === 0) && turns.isOver) break;
       }
     } catch (error) {
       // Nothing may follow our DISCONNECT, so flush the pending run first.

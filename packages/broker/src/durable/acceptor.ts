@@ -7,13 +7,14 @@
 import assert from 'node:assert/strict';
 import type { QoS } from '@godwit/protocol';
 import type { AcceptLog } from '@godwit/storage';
-import { EntryView, EntryWriter, packetIdMax, type TargetInit } from '../format/entry-format.ts';
+import { EntryView, EntryWriter, packetIdMax, TargetList } from '../format/entry-format.ts';
 import type { MemoryBudget } from '../load/memory-budget.ts';
 import type { Message } from '../message/message.ts';
 import { releaseSoon } from '../message/release-soon.ts';
 import type { Latencies } from '../metrics/latencies.ts';
 import type { SteadyClock } from '../time/steady-clock.ts';
 import type { DurableSession } from './durable-session.ts';
+import { NumberedSessions } from './numbered-sessions.ts';
 import { PendingAnswers } from './pending-answers.ts';
 import type { AnswerType, Publisher } from './publisher.ts';
 
@@ -34,17 +35,6 @@ export const Accepted = {
 } as const;
 export type Accepted = (typeof Accepted)[keyof typeof Accepted];
 
-/** One receiver of the current message. Instances are reused. */
-class Target implements TargetInit {
-  durable: DurableSession | null = null;
-  session = 0;
-  number = 0;
-  qos: QoS = 1;
-  retain = false;
-  identifiers: Uint8Array | null = null;
-  share: string | null = null;
-}
-
 /** The events that an acceptor passes on. */
 export interface AcceptorHandlers {
   /** The entry at position `at` is durable and holds a retained message. */
@@ -60,7 +50,7 @@ const targetsKept = 1024;
 
 export class Acceptor {
   /** All durable sessions by their number. */
-  readonly sessions: Map<number, DurableSession>;
+  readonly sessions: NumberedSessions;
   /** The log refused the last entry. `Durability` resets this when there is room again. */
   isFull: boolean;
   readonly #log: AcceptLog;
@@ -68,7 +58,9 @@ export class Acceptor {
   readonly #writer: EntryWriter;
   readonly #view: EntryView;
   readonly #pending: PendingAnswers;
-  #targets: Target[];
+  /** The receivers of the current message. Only the first `#count` are valid. */
+  #receivers: DurableSession[];
+  #targets: TargetList;
   #count: number;
   /** A reader or another home is among the collected targets, so the entry needs a time. */
   #needsTime: boolean;
@@ -86,14 +78,15 @@ export class Acceptor {
   #timedSinceMs: number;
 
   constructor(log: AcceptLog, handlers: AcceptorHandlers, context: AcceptorContext) {
-    this.sessions = new Map();
+    this.sessions = new NumberedSessions();
     this.isFull = false;
     this.#log = log;
     this.#handlers = handlers;
     this.#writer = new EntryWriter();
     this.#view = new EntryView();
     this.#pending = new PendingAnswers();
-    this.#targets = [];
+    this.#receivers = [];
+    this.#targets = new TargetList();
     this.#count = 0;
     this.#needsTime = false;
     this.#message = null;
@@ -107,6 +100,7 @@ export class Acceptor {
   /** Starts collecting the receivers of `message`, until {@link commit}. */
   begin(message: Message): void {
     this.#message = message;
+    this.#targets.end = 0;
     this.#count = 0;
     this.#needsTime = false;
     this.#isAwaited = false;
@@ -128,20 +122,14 @@ export class Acceptor {
     const isAlone = this.#message === null;
     if (isAlone) this.begin(message);
     assert.ok(this.#message === message, 'one message is collected for at a time');
-    if (this.#count === this.#targets.length) this.#targets.push(new Target());
-    const target = this.#targets[this.#count];
+    this.#receivers[this.#count] = durable;
     this.#count += 1;
     if (durable.reader !== null) this.#needsTime = true;
     if (message.qos !== 0 || durable.reader?.canWait !== true) this.#isAwaited = true;
-    target.durable = durable;
-    target.session = durable.number;
     // A session may get the message twice: by a shared subscription and by one of its own.
-    target.number = durable.queue.nextNumber;
+    const number = durable.queue.nextNumber;
     durable.queue.nextNumber += 1;
-    target.qos = qos;
-    target.retain = retain;
-    target.identifiers = identifiers;
-    target.share = share;
+    this.#targets.add({ session: durable.number, number, qos, retain, identifiers, share });
     return !isAlone || this.commit(message, false, null, 0, 0) === Accepted.offered;
   }
 
@@ -164,6 +152,7 @@ export class Acceptor {
     const count = this.#count;
     if (count === 0 && !retained) return Accepted.notNeeded;
     const targets = this.#targets;
+    const receivers = this.#receivers;
     const inbound = publisher === null ? 0 : publisher.number;
     const writer = this.#writer;
     const timeMs = this.#needsTime ? this.arrivalMs || this.#context.clock.calendarMs() : 0;
@@ -178,21 +167,22 @@ export class Acceptor {
     const at = this.#log.offer(writer.bytes, 0, size, holders, canWait, canWait && !retained);
     if (at === 0) {
       this.isFull = true;
-      for (let i = count - 1; i >= 0; i -= 1) {
-        const { durable, number } = targets[i];
-        durable!.queue.nextNumber = number;
-      }
+      for (let i = 0; i < count; i += 1) receivers[i].queue.nextNumber -= 1;
     } else {
       this.lastAt = at;
       this.#context.memory.unwritten.bytes += size;
       publisher?.inboundOffered(at);
       for (let i = 0; i < count; i += 1)
-        targets[i].durable!.consumer.offered(writer.messageSize, timeMs, canWait);
+        receivers[i].consumer.offered(writer.messageSize, timeMs, canWait);
       this.#pending.push(at, null, 0, 0, 0);
       if (willId !== 0) this.#handlers.onWill(willId, at);
       if (this.#timedAt === 0 && !canWait) this.#startTiming();
     }
-    if (at !== 0 && targets.length > targetsKept) this.#targets = [];
+    if (at !== 0 && receivers.length > targetsKept) {
+      this.#receivers = [];
+      this.#targets = new TargetList();
+      this.#count = 0;
+    }
     return at === 0 ? Accepted.refused : Accepted.offered;
   }
 
@@ -208,12 +198,22 @@ export class Acceptor {
     packetId: number,
   ): () => boolean {
     const kept = message.kept();
-    const targets = this.#targets.slice(0, this.#count).map(target => ({ ...target }));
+    const receivers = this.#receivers.slice(0, this.#count);
+    const targets = this.#targets.bytes.slice(0, this.#targets.end);
     const { arrivalMs } = this;
     return () => {
       this.begin(kept);
-      for (const { durable, qos, retain, identifiers, share } of targets) {
-        this.add(durable!, kept, qos, retain, identifiers, share);
+      const view = EntryView.ofTargets(targets, receivers.length);
+      for (const durable of receivers) {
+        view.nextTarget();
+        this.add(
+          durable,
+          kept,
+          view.isQos0 ? 0 : view.qos,
+          view.retain,
+          view.identifiers,
+          view.share,
+        );
       }
       this.arrivalMs = arrivalMs;
       const accepted = this.commit(kept, retained, publisher, packetId);

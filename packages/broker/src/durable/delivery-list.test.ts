@@ -2,6 +2,7 @@ import { deepEqual, equal } from 'node:assert/strict';
 import { suite, test } from 'node:test';
 import { SeededRandom } from '@godwit/testkit';
 import { DeliveryList } from './delivery-list.ts';
+import { DeliveryRows, rowBytes } from './delivery-rows.ts';
 
 type Row = [number: number, at: number, place: number, size: number];
 
@@ -46,6 +47,22 @@ suite('DeliveryList', () => {
         rows = [];
       }
     }
+  });
+
+  test('shares its pages with other lists, which reuse free rows and free empty pages', () => {
+    const rows = new DeliveryRows();
+    const lists = Array.from({ length: 4 }, () => new DeliveryList(rows));
+    const expected = (place: number): Row[] =>
+      Array.from({ length: 2048 }, (_, n) => [n, 2 ** 52 + n, place, 1]);
+    for (let n = 0; n < 2048; n += 1)
+      for (const [i, list] of lists.entries()) list.push(n, 2 ** 52 + n, i, 1);
+    lists[1].clear();
+    equal(rows.spareBytes, 1024 * rowBytes);
+    for (const row of expected(1)) lists[1].push(...row);
+    equal(rows.spareBytes, 0);
+    deepEqual(lists.map(rowsOf), [0, 1, 2, 3].map(expected));
+    for (const list of lists) list.clear();
+    deepEqual([rows.length, rows.spareBytes], [0, 0]);
   });
 
   test('sorts what was added out of order', () => {

@@ -1,95 +1,58 @@
-/**
- * The log positions of one session's queued messages, oldest first. They are kept in pages of
- * numbers, so a long queue costs 20 bytes per message and is never copied.
- */
-
-/** Rows per page. A queue's first page starts smaller and grows. */
-const rowsMax = 512;
-const rowsMin = 8;
-/** Cells per row: the delivery number relative to the page's base, the place, and the size. */
-const width = 3;
-const deltaMax = 0xffff_ffff;
-
-interface Page {
-  /** Delivery number of the page's first row. */
-  readonly base: number;
-  ats: Float64Array;
-  cells: Uint32Array;
-  length: number;
-}
+/** The log positions of one session's queued messages, oldest first, as a linked list of rows. */
+import { DeliveryRows } from './delivery-rows.ts';
 
 export class DeliveryList {
   /** Sum of the messages' sizes. */
-  bytes: number;
-  length: number;
-  #pages: Page[];
-  /** The oldest row is row `#row` of page `#page`. */
-  #page: number;
-  #row: number;
-  readonly #total: { length: number };
+  bytes = 0;
+  length = 0;
+  /** The oldest and the newest row. They mean nothing while the list is empty. */
+  #head = 0;
+  #tail = 0;
+  readonly #rows: DeliveryRows;
 
-  /** @param total counts the rows of all lists that share it */
-  constructor(total: { length: number } = { length: 0 }) {
-    this.#total = total;
-    this.bytes = 0;
-    this.length = 0;
-    this.#pages = [];
-    this.#page = 0;
-    this.#row = 0;
+  constructor(rows: DeliveryRows = new DeliveryRows()) {
+    this.#rows = rows;
   }
 
   /** Delivery number of the oldest row. */
   get number(): number {
-    const { base, cells } = this.#pages[this.#page];
-    return base + cells[this.#row * width];
+    return this.#rows.number(this.#head);
   }
 
   /** Position in the accept log of the oldest row. */
   get at(): number {
-    return this.#pages[this.#page].ats[this.#row];
+    return this.#rows.at(this.#head);
   }
 
   /** The oldest row's target, see `placeOf`. */
   get place(): number {
-    return this.#pages[this.#page].cells[this.#row * width + 1];
+    return this.#rows.place(this.#head);
   }
 
   /** Appends a row. Call {@link sort} afterwards if rows were added out of order. */
   push(number: number, at: number, place: number, size: number): void {
-    const page = this.#pageFor(number);
-    const row = page.length;
-    const cell = row * width;
-    page.ats[row] = at;
-    page.cells[cell] = number - page.base;
-    page.cells[cell + 1] = place;
-    page.cells[cell + 2] = size;
-    page.length += 1;
+    const row = this.#rows.add(number, at, place, size);
+    if (this.length === 0) this.#head = row;
+    else this.#rows.link(this.#tail, row);
+    this.#tail = row;
     this.length += 1;
-    this.#total.length += 1;
     this.bytes += size;
   }
 
   /** Removes the oldest row. */
   shift(): void {
-    const page = this.#pages[this.#page];
-    this.bytes -= page.cells[this.#row * width + 2];
+    const row = this.#head;
+    this.#head = this.#rows.next(row);
     this.length -= 1;
-    this.#total.length -= 1;
-    this.#row += 1;
-    if (this.length === 0) this.#reset();
-    else if (this.#row === page.length) this.#leavePage();
+    this.bytes -= this.#rows.size(row);
+    this.#rows.remove(row);
   }
 
-  /** Visits every row, oldest first. */
+  /** Visits every row, oldest first. `visit` must not change the list. */
   forEach(visit: (number: number, at: number, place: number, size: number) => void): void {
-    let row = this.#row;
-    for (let i = this.#page; i < this.#pages.length; i += 1) {
-      const { base, ats, cells, length } = this.#pages[i];
-      for (; row < length; row += 1) {
-        const cell = row * width;
-        visit(base + cells[cell], ats[row], cells[cell + 1], cells[cell + 2]);
-      }
-      row = 0;
+    const rows = this.#rows;
+    for (let left = this.length, row = this.#head; left > 0; left -= 1, row = rows.next(row)) {
+      visit(rows.number(row), rows.at(row), rows.place(row), rows.size(row));
     }
   }
 
@@ -110,54 +73,6 @@ export class DeliveryList {
   }
 
   clear(): void {
-    this.#total.length -= this.length;
-    this.bytes = 0;
-    this.length = 0;
-    this.#reset();
+    while (this.length > 0) this.shift();
   }
-
-  /** Returns the last page if `number` fits into it, otherwise a new page. */
-  #pageFor(number: number): Page {
-    const last = this.#pages.at(-1);
-    if (last !== undefined && number >= last.base && number - last.base <= deltaMax) {
-      if (last.length < last.ats.length) return last;
-      if (last.length < rowsMax) return grown(last);
-    }
-    const rows = last === undefined ? rowsMin : rowsMax;
-    const page: Page = {
-      base: number,
-      ats: new Float64Array(rows),
-      cells: new Uint32Array(rows * width),
-      length: 0,
-    };
-    this.#pages.push(page);
-    return page;
-  }
-
-  #leavePage(): void {
-    this.#page += 1;
-    this.#row = 0;
-    // Drop used pages in batches, because each removal moves all other pages.
-    if (this.#page < 32 || this.#page * 2 < this.#pages.length) return;
-    this.#pages = this.#pages.slice(this.#page);
-    this.#page = 0;
-  }
-
-  #reset(): void {
-    this.#pages = [];
-    this.#page = 0;
-    this.#row = 0;
-  }
-}
-
-/** Enlarges a page in place. */
-function grown(page: Page): Page {
-  const rows = Math.min(rowsMax, 2 * page.ats.length);
-  const ats = new Float64Array(rows);
-  const cells = new Uint32Array(rows * width);
-  ats.set(page.ats);
-  cells.set(page.cells);
-  page.ats = ats;
-  page.cells = cells;
-  return page;
 }

@@ -19,7 +19,8 @@ import type { Session } from '../session/session.ts';
 import type { SessionStorage } from '../session/session-context.ts';
 import type { PendingWill } from '../session/will.ts';
 import { Acceptor, type AcceptorContext, type AcceptorHandlers } from './acceptor.ts';
-import { DurableSession, durableOf } from './durable-session.ts';
+import { BroadcastCache } from './broadcast-cache.ts';
+import { type DurableParts, DurableSession, durableOf } from './durable-session.ts';
 import { HeldWills } from './held-wills.ts';
 import { LateMessages } from './late-messages.ts';
 import { QueueQuotas } from './queue-quotas.ts';
@@ -46,6 +47,7 @@ export class Durability implements SessionStorage<Session> {
   readonly late: LateMessages;
   readonly wills: WillStore;
   readonly quotas: QueueQuotas;
+  readonly #parts: DurableParts;
   readonly #time: TimeSaver;
   readonly heldWills: HeldWills;
   /** Resolves when the sessions that have ended so far have passed on their shared messages. */
@@ -81,6 +83,8 @@ export class Durability implements SessionStorage<Session> {
     this.records = new Records(engine, context, session => this.#refuse(session));
     this.wills = new WillStore(engine);
     this.quotas = new QueueQuotas(accepts, this.acceptor.sessions, context.memory.bytes);
+    const broadcasts = new BroadcastCache();
+    this.#parts = { log: accepts, quotas: this.quotas, broadcasts, collector: this.acceptor };
     this.#time = new TimeSaver(context.clock, context.wheel, accepts);
     this.late = new LateMessages(context, this.acceptor, waiter => this.room(waiter));
     this.heldWills = new HeldWills(context);
@@ -91,6 +95,7 @@ export class Durability implements SessionStorage<Session> {
     this.#waiting = new Map();
     accepts.onMark((key, into) => this.#writeMark(key, into));
     context.memory.addCache(bytesMax => accepts.fitCache?.(bytesMax) ?? 0);
+    context.memory.addCache(bytesMax => broadcasts.fit(bytesMax));
     accepts.onDrain(() => this.#hasRoom());
     engine.onHealth(health => {
       this.#health = health;
@@ -135,7 +140,7 @@ export class Durability implements SessionStorage<Session> {
     this.#time.start();
     this.isRecovered = true;
     onReady();
-    recovery.resume();
+    await recovery.resume();
   }
 
   /** Raises the data format for the ids of sites. A full disk, or a cluster in an upgrade, refuses that. */
@@ -208,15 +213,9 @@ export class Durability implements SessionStorage<Session> {
 
   /** Makes a session durable under a given number, such as one from an earlier run. */
   adopt(session: Session, number: number): DurableSession {
-    const durable = new DurableSession(
-      session,
-      number,
-      this.engine.accepts,
-      this.quotas,
-      this.acceptor,
-    );
+    const durable = new DurableSession(session, number, this.#parts);
     session.makeDurable(durable);
-    this.acceptor.sessions.set(number, durable);
+    this.acceptor.sessions.add(durable);
     return durable;
   }
 

@@ -5,12 +5,12 @@
 import type { AcceptLog } from '@godwit/storage';
 import { ITEM_BYTES } from '@godwit/storage/adapter';
 import type { Limits } from '../settings/limits.ts';
+import { DeliveryRows, rowBytes } from './delivery-rows.ts';
 
 /** Fraction of the machine's memory that forms the memory pool. */
 const memoryFraction = 0.4;
-/** Memory per queued message: its row in each queue, and its place in the log's index at worst. */
-const rowBytes = 24;
-const indexBytes = 104;
+/** Memory of a message's place in the log's index, at worst. */
+const indexBytes = 100;
 /** Memory of a stored message that waits in one queue. */
 export const storedMessageBytes: number = rowBytes + indexBytes;
 /** A smaller log is not divided. It refuses publishers when it is full, which loses nothing. */
@@ -32,7 +32,7 @@ type Usage = Pick<AcceptLog, 'usage'>;
 
 export class QueueQuotas {
   /** Messages that wait in all stored queues. A message counts once for each queue. */
-  readonly total: { length: number } = { length: 0 };
+  readonly total: DeliveryRows = new DeliveryRows();
   readonly #log: Usage;
   readonly #queues: { readonly size: number };
   readonly #memoryPoolBytes: number;
@@ -48,7 +48,16 @@ export class QueueQuotas {
   /** Estimated memory of all stored queues. */
   get memoryBytes(): number {
     const rows = this.total.length;
-    return rows * rowBytes + Math.min(rows, this.#log.usage?.entries ?? rows) * indexBytes;
+    return (
+      rows * rowBytes +
+      this.total.spareBytes +
+      Math.min(rows, this.#log.usage?.entries ?? rows) * indexBytes
+    );
+  }
+
+  /** The rows take so much memory that even short queues matter, as they do in a large fleet. */
+  get hasManyRows(): boolean {
+    return this.total.length * rowBytes > this.#memoryPoolBytes / 8;
   }
 
   /** Takes over the bounds that the user has set. An explicit `undefined` restores the share. */

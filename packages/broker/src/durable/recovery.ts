@@ -8,25 +8,27 @@ import type { AttributeTable } from '../attributes/attribute-table.ts';
 import { Attributes } from '../attributes/attributes.ts';
 import { type BrokerMark, brokerMark, readBrokerMark } from '../format/broker-mark.ts';
 import { EntryView } from '../format/entry-format.ts';
-import { noProgress, type ProgressMark, readProgress } from '../format/progress-mark.ts';
 import {
-  readerOwner,
-  readSession,
-  readSubscription,
-  type SessionRecord,
-} from '../format/session-record.ts';
+  noProgress,
+  type ProgressMark,
+  readDoneUpTo,
+  readProgress,
+} from '../format/progress-mark.ts';
+import { readerOwner, readSession, readSubscription } from '../format/session-record.ts';
 import type { ClientInfo } from '../hooks/hook-types.ts';
 import type { Retained } from '../retained/retained.ts';
 import type { OtherHomes } from '../routing/other-homes.ts';
 import type { Subscription } from '../routing/subscription.ts';
 import { retainedWalk } from '../session/retained-feed.ts';
-import type { Session } from '../session/session.ts';
+import { neverExpires, type Session } from '../session/session.ts';
 import type { SessionTable } from '../session/session-table.ts';
 import { PendingWill } from '../session/will.ts';
 import type { SteadyClock } from '../time/steady-clock.ts';
 import type { Acceptor } from './acceptor.ts';
+import { DoneDeliveries } from './done-deliveries.ts';
 import type { DurableSession } from './durable-session.ts';
 import type { HeldWills } from './held-wills.ts';
+import type { NumberedSessions } from './numbered-sessions.ts';
 import type { Records } from './records.ts';
 import type { RetainedSaver } from './retained-saver.ts';
 import { placeOf } from './stored-delivery.ts';
@@ -68,30 +70,34 @@ interface OpenFeed {
   readonly queuedTopics: Set<string>;
 }
 
-/** A session that is being restored. */
-interface Found {
-  readonly session: Session;
-  readonly durable: DurableSession;
-  readonly record: SessionRecord;
-  mark: ProgressMark;
-  readonly feeds: OpenFeed[];
+/** The findings that few sessions have. A large fleet cannot afford an object for each session. */
+class Details {
+  readonly feeds: OpenFeed[] = [];
   /** The QoS 2 messages in the log that the session's client has published. */
-  readonly inbound: [packetId: number, at: number][];
-  /** Deliveries did not come in the order of their numbers. */
-  isUnsorted: boolean;
-  /** One of the session's messages has an expiry. */
-  hasExpiry?: true;
+  readonly inbound: [packetId: number, at: number][] = [];
   /** The topics of the QoS 0 messages that were queued behind a will. */
-  qos0Topics?: Set<string>;
-  lastNumber: number;
+  qos0Topics: Set<string> | undefined;
 }
+
+/** The event loop gets a turn after this many sessions have expired. */
+const expiredPerTurn = 1000;
+const none: readonly never[] = [];
 
 export class Recovery {
   readonly #context: RecoveryContext;
   readonly #durability: RecoveryTarget;
   readonly #retained: RetainedSaver;
   readonly #log: AcceptLog;
-  readonly #found: Map<number, Found>;
+  readonly #found: NumberedSessions;
+  readonly #done = new DoneDeliveries();
+  readonly #details = new Map<DurableSession, Details>();
+  readonly #marks = new Map<DurableSession, ProgressMark>();
+  /** The stored end of each session that expires, in steady time; 0 if its client was connected. */
+  readonly #expiries = new Map<DurableSession, number>();
+  /** The sessions whose deliveries did not come in the order of their numbers. */
+  readonly #unsorted = new Set<DurableSession>();
+  /** The sessions that have a message with an expiry. */
+  readonly #withExpiringMessages = new Set<DurableSession>();
   /** Positions of the entries that hold retained messages. */
   readonly #toRetain: number[];
   readonly #view: EntryView;
@@ -120,7 +126,7 @@ export class Recovery {
     this.#durability = durability;
     this.#retained = retained;
     this.#log = durability.engine.accepts;
-    this.#found = new Map();
+    this.#found = durability.acceptor.sessions;
     this.#toRetain = [];
     this.#view = new EntryView();
     this.#brokerMark = { retainedUpTo: 0 };
@@ -134,6 +140,12 @@ export class Recovery {
     await this.#loadSubscriptions();
     await this.#log.load({
       entry: (at, bytes) => this.#entry(at, bytes),
+      earlyMark: (key, bytes) => {
+        const found = this.#found.get(key);
+        // The marks of readers and other homes have rules of their own.
+        if (found && !found.session.owner?.startsWith('\0'))
+          this.#done.advance(found, readDoneUpTo(bytes));
+      },
       mark: (key, bytes) => this.#mark(key, bytes),
     });
     const { clock, retained, admission } = this.#context;
@@ -142,21 +154,31 @@ export class Recovery {
     if (accountSeed !== undefined) retained.accounts.seed = accountSeed;
     const { subscriptions } = this.#durability.engine;
     for (const key of this.#orphans) subscriptions.put(key, null).catch(() => {});
-    for (const found of this.#found.values()) this.#restore(found);
+    // The log may ask for any mark in the next turn, so all sessions are restored in this one.
+    this.#done.release(this.#log);
+    for (const { queue } of this.#unsorted) queue.waiting.sort();
+    for (const durable of this.#found.values()) this.#restore(durable);
+    this.#marks.clear();
     await this.#retained.restore(retainedUpTo, this.#toRetain);
     await admission.bans.load(movedMs);
     return this.#lastNumber + 1;
   }
 
   /** Starts expiry timers, publishes due wills and continues interrupted retained feeds. */
-  resume(): void {
-    for (const { session, hasExpiry } of this.#found.values()) {
-      if (hasExpiry && session.queue.length > 0) session.expectExpiry(1);
+  async resume(): Promise<void> {
+    for (const { session } of this.#withExpiringMessages) {
+      if (session.queue.length > 0) session.expectExpiry(1);
     }
-    for (const [number, { durable }] of this.#found) if (durable.isOver) this.#found.delete(number);
-    for (const { session, record } of this.#found.values()) this.#await(session, record);
+    const expired = this.#startExpiries();
+    for (const [index, { session, isOver }] of expired.entries()) {
+      if (!isOver) this.#context.sessions.end(session);
+      // The removals reach the disk meanwhile, so they do not pile up in memory.
+      if ((index + 1) % expiredPerTurn === 0)
+        await new Promise<void>(next => this.#context.clock.defer(next));
+    }
     for (const will of this.#dueWills) will.publish();
-    for (const { session, feeds } of this.#found.values()) {
+    for (const [{ session, isOver }, { feeds }] of this.#details) {
+      if (isOver) continue;
       for (const { subscription, queuedTopics } of feeds) {
         session.feed(subscription, retainedWalk(session, subscription.filter), queuedTopics);
       }
@@ -208,16 +230,7 @@ export class Recovery {
         this.#context.attributes.set(session, Attributes.parse(record.attributes));
       }
       this.#seen(record.number);
-      this.#found.set(record.number, {
-        session,
-        durable,
-        record,
-        mark: noProgress,
-        inbound: [],
-        feeds: [],
-        isUnsorted: false,
-        lastNumber: 0,
-      });
+      if (record.expirySeconds !== neverExpires) this.#expiries.set(durable, record.expiresAtMs);
     }
   }
 
@@ -241,7 +254,11 @@ export class Recovery {
       if (feedState !== null) session.context.feeds!.restore(session, subscription, feedState);
       if (feedAfter === null) continue;
       this.#durability.records.oweFeed(subscription, feedAfter);
-      found.feeds.push({ subscription, after: feedAfter, queuedTopics: new Set() });
+      this.#detailsOf(found).feeds.push({
+        subscription,
+        after: feedAfter,
+        queuedTopics: new Set(),
+      });
     }
   }
 
@@ -255,27 +272,31 @@ export class Recovery {
       this.#publishedWills.set(view.willId, at);
       holders += 1;
     }
+    if (view.isBroadcast) this.#done.noteBroadcast(at);
     while (view.nextTarget()) {
-      const { session, number, offset, qos, isShared, size } = view;
+      const { session, number, qos, isShared, size } = view;
       this.#seen(session);
       const found = this.#found.get(session);
       if (found === undefined) continue;
-      found.durable.queue.waiting.push(number, at, placeOf(offset, qos, isShared), size);
-      if (found.record.owner === readerOwner) {
-        found.durable.restoredTimesMs ??= new Map();
-        found.durable.restoredTimesMs.set(number, view.arrivedAtMs);
+      if (view.retain) this.#noteQueuedTopic(this.#details.get(found)?.feeds ?? none, at);
+      if (this.#done.has(session, number)) continue;
+      const { queue } = found;
+      queue.waiting.push(number, at, placeOf(view.termsOffset(), qos, isShared), size);
+      if (found.session.owner === readerOwner) {
+        found.restoredTimesMs ??= new Map();
+        found.restoredTimesMs.set(number, view.arrivedAtMs);
       }
-      if (view.message.expiresAtMs !== 0) found.hasExpiry = true;
+      if (view.message.expiresAtMs !== 0) this.#withExpiringMessages.add(found);
       if (view.isQos0) this.#noteQos0(found);
-      if (view.retain) this.#noteQueuedTopic(found.feeds, at);
-      found.isUnsorted ||= number < found.lastNumber;
-      found.lastNumber = Math.max(found.lastNumber, number);
+      if (number < queue.nextNumber) this.#unsorted.add(found);
+      else queue.nextNumber = number + 1;
       holders += 1;
     }
     if (view.inbound !== 0) {
       view.readMessage();
       this.#seen(view.inbound);
-      this.#found.get(view.inbound)?.inbound.push([view.hop || view.packetId, at]);
+      const publisher = this.#found.get(view.inbound);
+      if (publisher) this.#detailsOf(publisher).inbound.push([view.hop || view.packetId, at]);
     }
     if (view.retained) {
       this.#toRetain.push(at);
@@ -284,12 +305,13 @@ export class Recovery {
     return holders;
   }
 
-  #noteQos0(found: Found): void {
+  #noteQos0(found: DurableSession): void {
     // Readers, other homes and sessions that queue all QoS 0 keep the order by themselves.
-    if (found.record.owner?.startsWith('\0') || found.session.context.queueQos0) return;
+    if (found.session.owner?.startsWith('\0') || found.session.context.queueQos0) return;
     this.#view.readMessage();
-    found.qos0Topics ??= new Set();
-    found.qos0Topics.add(this.#view.message.topic);
+    const details = this.#detailsOf(found);
+    details.qos0Topics ??= new Set();
+    details.qos0Topics.add(this.#view.message.topic);
   }
 
   /** Keeps interrupted feeds from queueing the current entry's retained message again. */
@@ -305,25 +327,42 @@ export class Recovery {
   #mark(key: number, bytes: Uint8Array): void {
     this.#seen(key);
     const found = this.#found.get(key);
-    if (found !== undefined) found.mark = readProgress(bytes);
+    if (found !== undefined) this.#marks.set(found, readProgress(bytes));
     else if (key === brokerMark) this.#brokerMark = readBrokerMark(bytes);
     else this.#log.forget(key);
   }
 
-  #restore({ session, durable, mark, inbound, isUnsorted, lastNumber, qos0Topics }: Found): void {
-    if (isUnsorted) durable.queue.waiting.sort();
-    durable.restore(mark, lastNumber, inbound);
-    if (qos0Topics !== undefined) session.restoreQos0Order(qos0Topics);
+  #detailsOf(durable: DurableSession): Details {
+    if (!this.#details.has(durable)) this.#details.set(durable, new Details());
+    return this.#details.get(durable)!;
   }
 
-  /** Starts a session's expiry. A session that was connected gets its full interval. */
-  #await(session: Session, { expiresAtMs }: SessionRecord): void {
+  #restore(durable: DurableSession): void {
+    const details = this.#details.get(durable);
+    const mark = this.#marks.get(durable) ?? noProgress;
+    durable.restore(mark, durable.queue.nextNumber - 1, details?.inbound ?? none);
+    if (details?.qos0Topics) durable.session.restoreQos0Order(details.qos0Topics);
+  }
+
+  /**
+   * Starts the expiry of the sessions. A session that was connected gets its full interval.
+   * @returns the sessions that have expired already
+   */
+  #startExpiries(): DurableSession[] {
     const { sessions, clock } = this.#context;
-    const wallMs = clock.wallMs();
-    if (expiresAtMs === 0) {
-      sessions.waitForExpiry(session, session.expirySeconds * 1000);
-      void this.#durability.records.putSession(session);
-    } else sessions.waitForExpiry(session, expiresAtMs - wallMs);
+    const expired: DurableSession[] = [];
+    for (const [durable, expiresAtMs] of this.#expiries) {
+      const { session, isOver } = durable;
+      if (isOver) continue;
+      const leftMs =
+        expiresAtMs === 0 ? session.expirySeconds * 1000 : expiresAtMs - clock.wallMs();
+      if (leftMs <= 0) expired.push(durable);
+      else {
+        sessions.waitForExpiry(session, leftMs);
+        if (expiresAtMs === 0) void this.#durability.records.putSession(session);
+      }
+    }
+    return expired;
   }
 
   #seen(number: number): void {

@@ -66,13 +66,15 @@ export class RetainedSaver {
   /** Loads the table, then applies the log entries that had not reached it. */
   async restore(savedUpTo: number, found: readonly number[]): Promise<void> {
     this.#savedUpTo = savedUpTo;
-    for await (const { bytes } of this.#table.load()) this.#retained.restore(messageOf(bytes));
+    const view = new EntryView();
+    for await (const { bytes } of this.#table.load())
+      this.#retained.restore(messageOf(view, bytes));
     for (const at of [...found].sort((a, b) => a - b)) {
       if (at <= this.#savedUpTo) {
         this.#log.release(at);
         continue;
       }
-      const message = messageOf(await this.#log.read(at));
+      const message = messageOf(view, await this.#log.read(at));
       this.#retained.restore(message);
       this.save(message, at);
     }
@@ -99,9 +101,9 @@ export class RetainedSaver {
   }
 }
 
-function messageOf(bytes: Uint8Array): Message {
-  const view = new EntryView();
+/** The message of an entry. It is valid until the view reads another entry. */
+function messageOf(view: EntryView, bytes: Uint8Array): Message {
   view.read(bytes);
   view.readMessage();
-  return view.message.copy();
+  return view.message;
 }

@@ -10,7 +10,10 @@ export function packetIdOf(number: number): number {
   return ((number - 1) % packetIds) + 1;
 }
 
-/** Packs a target's offset in its entry, its QoS and its shared flag into one number. */
+/**
+ * Packs a target's `termsOffset`, its QoS and its shared flag into one number. The target at that
+ * offset may be another session's, so its session and number must not be used.
+ */
 export function placeOf(offset: number, qos: 1 | 2, isShared: boolean): number {
   return offset * 4 + (isShared ? 2 : 0) + (qos - 1);
 }

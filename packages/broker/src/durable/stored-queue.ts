@@ -15,6 +15,7 @@ import { OfferOutcome } from '../session/outcome.ts';
 import type { Outlet } from '../session/outlet.ts';
 import { queueRoomBytes } from '../session/queue-memory.ts';
 import type { QueueOwner, SessionQueue } from '../session/session-queue.ts';
+import type { BroadcastCache } from './broadcast-cache.ts';
 import { DeliveryList } from './delivery-list.ts';
 import { type QueueQuotas, storedMessageBytes } from './queue-quotas.ts';
 import { isSharedPlace, offsetOf, packetIdOf, placeOf, qosOf } from './stored-delivery.ts';
@@ -33,10 +34,20 @@ export interface QueueLedger {
   progressed(): void;
 }
 
+/** The parts that all stored queues of a broker share. */
+export interface QueueParts {
+  readonly log: AcceptLog;
+  readonly quotas: QueueQuotas;
+  readonly broadcasts: BroadcastCache;
+}
+
+/** The entry that has just come from the disk for a queue. It is read again if it has to wait. */
+let fetched: { queue: StoredQueue; at: number; bytes: Uint8Array } | null = null;
+
 /** All queues share this view, because entries are read one at a time. */
 const view = new EntryView();
 
-/** A queue asks the memory budget each time that it has grown by this many messages. */
+/** A queue asks the memory budget at least each time that it has grown by this many messages. */
 const memoryStep = 64;
 
 export class StoredQueue implements SessionQueue {
@@ -45,8 +56,7 @@ export class StoredQueue implements SessionQueue {
   /** The delivery number for the session's next message. */
   nextNumber: number;
   readonly #session: QueueOwner;
-  readonly #log: AcceptLog;
-  readonly #quotas: QueueQuotas;
+  readonly #parts: QueueParts;
   readonly #ledger: QueueLedger;
   /** Messages that are in the log but not durable yet. They count as queued. */
   #offered: number;
@@ -56,26 +66,20 @@ export class StoredQueue implements SessionQueue {
   #sentUpTo: number;
   /** Sending is paused while an entry is read from the disk. */
   #isReading: boolean;
-  /** Position of the entry that has just come from the disk. It is read again if it has to wait. */
-  #readAt: number;
-  #readBytes: Uint8Array | null;
   /** Packet identifier of the resend that waits for the disk or for room; 0 for none. */
   #stalledId: number;
 
-  constructor(session: QueueOwner, log: AcceptLog, quotas: QueueQuotas, ledger: QueueLedger) {
-    this.#quotas = quotas;
-    this.waiting = new DeliveryList(this.#quotas.total);
+  constructor(session: QueueOwner, parts: QueueParts, ledger: QueueLedger) {
+    this.#parts = parts;
+    this.waiting = new DeliveryList(this.#parts.quotas.total);
     this.nextNumber = 1;
     this.#session = session;
-    this.#log = log;
     this.#ledger = ledger;
     this.#offered = 0;
     this.#offeredBytes = 0;
     this.#arrivedUpTo = 0;
     this.#sentUpTo = 0;
     this.#isReading = false;
-    this.#readAt = 0;
-    this.#readBytes = null;
     this.#stalledId = 0;
   }
 
@@ -99,29 +103,30 @@ export class StoredQueue implements SessionQueue {
 
   get messagesMax(): number {
     return (
-      this.#session.ownLimits?.limits.queueMessagesMax ?? this.#quotas.messagesMax(this.length)
+      this.#session.ownLimits?.limits.queueMessagesMax ??
+      this.#parts.quotas.messagesMax(this.length)
     );
   }
 
   get bytesMax(): number {
     return (
       this.#session.ownLimits?.limits.queueBytesMax ??
-      this.#quotas.bytesMax(this.length, this.bytes)
+      this.#parts.quotas.bytesMax(this.length, this.bytes)
     );
   }
 
   hasRoomFor(size: number): boolean {
-    const { outlet, outbound, inflightMax, context } = this.#session;
+    const { outlet, inflightMax, context } = this.#session;
     // Under `drop-oldest`, a lack of room would drop stored messages, which memory must never cause.
     if (context.queueFullPolicy !== 'drop-oldest' && !this.#hasMemory()) return false;
     const { length, messagesMax } = this;
     const ownMax = this.#session.ownLimits?.limits.queueBytesMax;
     const fits =
-      this.bytes + size <= (ownMax ?? this.#quotas.bytesMax(length + 1, this.bytes + size));
+      this.bytes + size <= (ownMax ?? this.#parts.quotas.bytesMax(length + 1, this.bytes + size));
     if (fits && length < messagesMax) return true;
     // Messages that will be sent as soon as they are durable do not count against the limit.
     const isFlowing = outlet !== null && this.waiting.length === 0;
-    const sendable = isFlowing ? inflightMax - outbound.size : 0;
+    const sendable = isFlowing ? inflightMax - this.#session.inflightMessages : 0;
     if (length < sendable) return true;
     return sendable > 0 && length - sendable < messagesMax && fits;
   }
@@ -152,7 +157,7 @@ export class StoredQueue implements SessionQueue {
   /** Sends or queues a message that has become durable. `entry` is at this session's target. */
   arrived(entry: EntryView, at: number): void {
     const { number, size } = entry;
-    const place = placeOf(entry.offset, entry.qos, entry.isShared);
+    const place = placeOf(entry.termsOffset(), entry.qos, entry.isShared);
     this.#offered -= 1;
     this.#offeredBytes -= size;
     this.#arrivedUpTo = number;
@@ -163,7 +168,7 @@ export class StoredQueue implements SessionQueue {
       this.#canSend(outlet, number) &&
       this.#isAdmitted(entry)
     ) {
-      this.#send(outlet, entry, at, place);
+      this.#send(outlet, entry, number, at, place);
       return;
     }
     this.waiting.push(number, at, place, size);
@@ -173,7 +178,10 @@ export class StoredQueue implements SessionQueue {
   async oldest(): Promise<Message | undefined> {
     if (this.waiting.length === 0) return undefined;
     const entry = new EntryView();
-    entry.read(await this.#log.read(this.waiting.at));
+    const { at, place } = this.waiting;
+    const { broadcasts, log } = this.#parts;
+    entry.read(await (broadcasts.find(at, offsetOf(place)) ?? log.read(at)));
+    broadcasts.offer(entry, at, offsetOf(place));
     entry.readMessage();
     return entry.message;
   }
@@ -181,7 +189,7 @@ export class StoredQueue implements SessionQueue {
   dropOldest(): boolean {
     const { waiting } = this;
     if (waiting.length === 0) return false;
-    this.#log.release(waiting.at);
+    this.#parts.log.release(waiting.at);
     waiting.shift();
     this.#ledger.progressed();
     return true;
@@ -190,11 +198,10 @@ export class StoredQueue implements SessionQueue {
   pump(outlet: Outlet): void {
     const { waiting } = this;
     while (waiting.length > 0 && this.#canSend(outlet, waiting.number)) {
-      const { at, place } = waiting;
-      if (!this.#read(at)) return;
-      view.targetAt(offsetOf(place));
+      const { number, at, place } = waiting;
+      if (!this.#read(at, offsetOf(place))) return;
       waiting.shift();
-      this.#send(outlet, view, at, place);
+      this.#send(outlet, view, number, at, place);
     }
   }
 
@@ -213,8 +220,7 @@ export class StoredQueue implements SessionQueue {
       if (delivery === undefined) continue;
       if (outbound.stateOf(id) === OutboundState.awaitingPubcomp) {
         outlet.acknowledge(PacketType.pubrel, id, 0);
-      } else if (!outlet.isFull && this.#read(delivery.at)) {
-        view.targetAt(offsetOf(delivery.place));
+      } else if (!outlet.isFull && this.#read(delivery.at, offsetOf(delivery.place))) {
         this.#write(outlet, view, delivery, id, true);
       } else {
         this.#stalledId = id;
@@ -227,7 +233,7 @@ export class StoredQueue implements SessionQueue {
   /** Releases the log entry of a message that the client has acknowledged or refused. */
   release(delivery: StoredDelivery): void {
     if (delivery.at === 0) return;
-    this.#log.release(delivery.at);
+    this.#parts.log.release(delivery.at);
     delivery.at = 0;
   }
 
@@ -236,7 +242,7 @@ export class StoredQueue implements SessionQueue {
    * may still get go to `onShared`, which must release them.
    */
   clear(onShared: (at: number, offset: number) => void): void {
-    this.#session.outbound.inOrder((_, state, kept) => {
+    this.#busyWindow?.inOrder((_, state, kept) => {
       const delivery = kept as StoredDelivery;
       const { at, place } = delivery;
       // A QoS 2 delivery that has begun must not go to another member. [MQTT-4.8.2-5]
@@ -246,15 +252,15 @@ export class StoredQueue implements SessionQueue {
     });
     this.waiting.forEach((_, at, place) => {
       if (isSharedPlace(place)) onShared(at, offsetOf(place));
-      else this.#log.release(at);
+      else this.#parts.log.release(at);
     });
     this.waiting.clear();
   }
 
   /** Lists the deliveries that are done and those that wait only for PUBCOMP. */
   progress(): OutboundProgress {
-    const { outbound } = this.#session;
-    const oldest = outbound.oldest as StoredDelivery | undefined;
+    const outbound = this.#busyWindow;
+    const oldest = outbound?.oldest as StoredDelivery | undefined;
     const { waiting } = this;
     const sentUpTo = this.#sentUpTo;
     const firstWaiting = waiting.length > 0 ? waiting.number : this.#arrivedUpTo + 1;
@@ -263,7 +269,7 @@ export class StoredQueue implements SessionQueue {
     const received: number[] = [];
     const doneUpTo = oldest === undefined ? droppedUpTo : oldest.number - 1;
     let next = doneUpTo + 1;
-    outbound.inOrder((_, state, delivery) => {
+    outbound?.inOrder((_, state, delivery) => {
       const { number } = delivery as StoredDelivery;
       if (number > next) done.push([next, number - 1]);
       next = number + 1;
@@ -275,11 +281,10 @@ export class StoredQueue implements SessionQueue {
 
   /** Restores the queue's progress and its messages in flight, given in the order of sending. */
   restore(flight: readonly StoredDelivery[], progress: OutboundProgress, upTo: number): void {
-    const received = new Set(progress.received);
     for (const delivery of flight) {
       const isQos1 = qosOf(delivery.place) === 1;
       const unreceived = isQos1 ? OutboundState.awaitingPuback : OutboundState.awaitingPubrec;
-      const state = received.has(delivery.number) ? OutboundState.awaitingPubcomp : unreceived;
+      const state = delivery.at === 0 ? OutboundState.awaitingPubcomp : unreceived;
       this.#session.outbound.restore(packetIdOf(delivery.number), state, delivery);
     }
     this.#sentUpTo = progress.sentUpTo;
@@ -287,14 +292,20 @@ export class StoredQueue implements SessionQueue {
     this.nextNumber = this.#arrivedUpTo + 1;
   }
 
+  /** The outbound window, or null if nothing is in flight. An offline session then needs no window. */
+  get #busyWindow(): QueueOwner['outbound'] | null {
+    return this.#session.inflightMessages === 0 ? null : this.#session.outbound;
+  }
+
   #hasMemory(): boolean {
     const { length } = this;
-    if (length === 0 || length % memoryStep !== 0) return true;
+    if (length === 0 || (length % memoryStep !== 0 && !this.#parts.quotas.hasManyRows)) return true;
     const { outlet, context } = this.#session;
     // A client that keeps up gets its messages as soon as they are durable.
     if (outlet !== null && this.waiting.length === 0) return true;
-    context.memory.storedQueues = this.#quotas.memoryBytes;
-    if (queueRoomBytes(context, 'storedQueues', this.memoryBytes) >= 0) return true;
+    context.memory.storedQueues = this.#parts.quotas.memoryBytes;
+    const roomBytes = queueRoomBytes(context, 'storedQueues', this.memoryBytes);
+    if (roomBytes + this.#parts.quotas.total.spareBytes >= 0) return true;
     context.memory.countRefusal('storedQueues');
     return false;
   }
@@ -312,8 +323,8 @@ export class StoredQueue implements SessionQueue {
     return this.#session.context.large.admits(this.#session, entry.message);
   }
 
-  #send(outlet: Outlet, entry: EntryView, at: number, place: number): void {
-    const { number, qos, message } = entry;
+  #send(outlet: Outlet, entry: EntryView, number: number, at: number, place: number): void {
+    const { qos, message } = entry;
     const { context, outbound } = this.#session;
     entry.readMessage();
     const delivery = new StoredDelivery(number, at, place);
@@ -359,13 +370,19 @@ export class StoredQueue implements SessionQueue {
     this.#ledger.progressed();
   }
 
-  /** Loads an entry into {@link view}. @returns false if sending has to wait for the disk or for memory */
-  #read(at: number): boolean {
+  /** Loads a target into {@link view}. @returns false if sending has to wait for the disk or for memory */
+  #read(at: number, offset: number): boolean {
     const { large, memory } = this.#session.context;
     if (large.holds(this.#session)) return false;
-    const bytes = at === this.#readAt ? this.#readBytes! : this.#log.read(at);
+    const { broadcasts, log } = this.#parts;
+    const excerpt = broadcasts.find(at, offset);
+    const bytes =
+      excerpt ?? (fetched?.queue === this && fetched.at === at ? fetched.bytes : log.read(at));
     if (bytes instanceof Uint8Array) {
       view.read(bytes);
+      broadcasts.offer(view, at, offset);
+      if (excerpt === undefined) view.targetAt(offset);
+      else view.nextTarget();
       releaseSoon(view, bytes.length);
       return this.#isAdmitted(view);
     }
@@ -374,11 +391,9 @@ export class StoredQueue implements SessionQueue {
     bytes.then(
       read => {
         this.#isReading = false;
-        this.#readAt = at;
-        this.#readBytes = read;
+        fetched = { queue: this, at, bytes: read };
         this.#session.advance();
-        this.#readAt = 0;
-        this.#readBytes = null;
+        fetched = null;
         memory.allocated(read.buffer.byteLength);
       },
       // The message stays queued and is read again for the client's next connection.

@@ -59,11 +59,18 @@ export const packetIdMax = 0xffff;
 
 const entryHeadBytesMax = 1 + 4 + 6 + 4 + 6 + 6 + 4 + 6 + 2;
 const targetBytes = 4 + 6 + 1;
+const listBytesMin = 64;
 const scratchBytes = 65_536;
 /** A scratch buffer above this size is dropped at the next small message. */
 const scratchBytesKept = 1024 * 1024;
 /** A placeholder for messages whose packet identifier is never read. */
 const anyPacketId = 1;
+/** An entry with fewer targets is never a broadcast. */
+const broadcastTargetsMin = 256;
+/** Upper bound on the different terms that the targets of a broadcast share. */
+const sharedTermsMax = 1024;
+/** The longest encoding of one Subscription Identifier property, in bytes. */
+const identifierBytesMax = 5;
 const qos0Layout = layoutOf(true, false);
 
 /** One receiver of an entry. */
@@ -80,6 +87,23 @@ export interface TargetInit {
   readonly share: string | null;
 }
 
+/** Encodes targets as they are found, so that a broadcast needs no object for each receiver. */
+export class TargetList {
+  bytes: Uint8Array = new Uint8Array(listBytesMin);
+  /** The number of bytes in use. */
+  end = 0;
+
+  add(target: TargetInit): void {
+    const size = this.end + targetBytesMax(target);
+    if (size > this.bytes.length) {
+      const { bytes } = this;
+      this.bytes = new Uint8Array(2 * size);
+      this.bytes.set(bytes);
+    }
+    this.end = writeTarget(this.bytes, this.end, target);
+  }
+}
+
 /** Encodes entries into one reused buffer. */
 export class EntryWriter {
   /** The last entry, starting at offset 0. */
@@ -93,7 +117,7 @@ export class EntryWriter {
   }
 
   /**
-   * @param targets only the first `count` are written
+   * @param count the number of targets
    * @param retained the message becomes its topic's retained message
    * @param inbound number of the durable session that published with QoS 2; 0 for none
    * @param packetId the publisher's packet identifier; 0 for none
@@ -104,7 +128,7 @@ export class EntryWriter {
    */
   write(
     message: Message,
-    targets: readonly TargetInit[],
+    targets: readonly TargetInit[] | TargetList,
     count: number,
     retained: boolean,
     inbound: number,
@@ -115,7 +139,8 @@ export class EntryWriter {
   ): number {
     const id = message.qos === 0 ? 0 : packetId || anyPacketId;
     const frameBytes = publishFrameSize(message, true, id !== 0, 0);
-    this.#reserve(entryHeadBytesMax + frameBytes + targetsBytes(targets, count));
+    const list = targets instanceof TargetList ? targets : listOf(targets, count);
+    this.#reserve(entryHeadBytesMax + frameBytes + list.end);
     const into = this.bytes;
     const expires = message.expiresAtMs !== 0;
     into[0] =
@@ -130,7 +155,8 @@ export class EntryWriter {
     if (arrivedAtMs !== 0) at = writeUint48(into, at, arrivedAtMs);
     if (hop !== 0) at = writeUint48(into, at, hop);
     at = writeUint32(into, at, count);
-    for (let i = 0; i < count; i += 1) at = writeTarget(into, at, targets[i]);
+    copyBytes(list.bytes, 0, list.end, into, at);
+    at += list.end;
     if (willId !== 0) {
       into[0] |= EntryFlag.will;
       at = writeUint48(into, at, willId);
@@ -174,15 +200,17 @@ function writePacket(into: Uint8Array, at: number, message: Message, id: number)
   return payloadAt + message.payloadSize;
 }
 
-function targetsBytes(targets: readonly TargetInit[], count: number): number {
-  let bytes = 0;
-  for (let i = 0; i < count; i += 1) {
-    const { identifiers, share } = targets[i];
-    bytes += targetBytes;
-    if (identifiers !== null) bytes += 2 + identifiers.length;
-    if (share !== null) bytes += 4 + utf8Length(share);
-  }
-  return bytes;
+const noTargets = new TargetList();
+
+function listOf(targets: readonly TargetInit[], count: number): TargetList {
+  const list = count === 0 ? noTargets : new TargetList();
+  for (let i = 0; i < count; i += 1) list.add(targets[i]);
+  return list;
+}
+
+function targetBytesMax({ identifiers, share }: TargetInit): number {
+  const identifierBytes = identifiers === null ? 0 : 2 + identifiers.length;
+  return targetBytes + identifierBytes + (share === null ? 0 : 4 + utf8Length(share));
 }
 
 function writeTarget(into: Uint8Array, start: number, target: TargetInit): number {
@@ -257,6 +285,9 @@ export class EntryView {
   #hasMessage: boolean;
   #shareStart: number;
   #shareEnd: number;
+  #firstOffset = 0;
+  /** The offset of a broadcast's first target with each combination of flags and identifier. */
+  #offsetsByTerms: Map<number, number> | null = null;
 
   constructor() {
     this.message = new Message('kept');
@@ -280,6 +311,14 @@ export class EntryView {
     this.#shareEnd = 0;
   }
 
+  /** A view that has only targets, from the bytes of a {@link TargetList}. */
+  static ofTargets(bytes: Uint8Array, count: number): EntryView {
+    const view = new EntryView();
+    view.#bytes = bytes;
+    view.#left = count;
+    return view;
+  }
+
   /** The current target's shared filter, including `$share/`; null if it is not shared. */
   get share(): string | null {
     if (this.#shareStart === 0) return null;
@@ -294,6 +333,46 @@ export class EntryView {
   /** The current target is a member of a shared subscription. */
   get isShared(): boolean {
     return this.#shareStart !== 0;
+  }
+
+  /** The entry has many targets, and they take more bytes than its message. */
+  get isBroadcast(): boolean {
+    return this.targetCount >= broadcastTargetsMin && this.targetCount * targetBytes > this.size;
+  }
+
+  /**
+   * The offset of a target that differs from the current one at most in its session and number. Most
+   * receivers of a broadcast get the same offset, so one {@link excerpt} serves them all.
+   */
+  termsOffset(): number {
+    const { offset, identifiers } = this;
+    if (this.targetCount < broadcastTargetsMin || this.isShared) return offset;
+    let terms = 0;
+    if (identifiers !== null) {
+      if (identifiers.length > identifierBytesMax) return offset;
+      for (let i = 0; i < identifiers.length; i += 1) terms = 256 * terms + identifiers[i];
+    }
+    terms = 256 * terms + this.#bytes[offset + targetBytes - 1];
+    this.#offsetsByTerms ??= new Map();
+    const first = this.#offsetsByTerms.get(terms);
+    if (first !== undefined) return first;
+    if (this.#offsetsByTerms.size < sharedTermsMax) this.#offsetsByTerms.set(terms, offset);
+    return offset;
+  }
+
+  /** A new entry that has only the message, its times and the target at `offset`. */
+  excerpt(offset: number): Uint8Array {
+    const bytes = this.#bytes;
+    const target = bytes.subarray(offset, this.targetAt(offset));
+    const packetAt = this.#firstOffset + target.length;
+    const excerpt = new Uint8Array(packetAt + this.size);
+    excerpt.set(bytes.subarray(0, this.#firstOffset));
+    excerpt[0] &= ~(EntryFlag.will | EntryFlag.account);
+    writeUint32(excerpt, 1, packetAt);
+    writeUint32(excerpt, this.#firstOffset - 4, 1);
+    excerpt.set(target, this.#firstOffset);
+    excerpt.set(bytes.subarray(-this.size), packetAt);
+    return excerpt;
   }
 
   /** Id of the stored will that the entry publishes; 0 for none. */
@@ -333,6 +412,8 @@ export class EntryView {
     this.targetCount = readUint32(bytes, at);
     this.#left = this.targetCount;
     this.#at = at + 4;
+    this.#firstOffset = at + 4;
+    this.#offsetsByTerms = null;
     this.#bytes = bytes;
     this.#hasMessage = false;
   }

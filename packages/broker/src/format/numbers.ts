@@ -26,10 +26,12 @@ export function writeUint32(bytes: Uint8Array, at: number, value: number): numbe
 
 /** 48 bits hold log positions, delivery numbers, and milliseconds since 1970. */
 export function readUint48(bytes: Uint8Array, at: number): number {
-  return readUint32(bytes, at) + readUint16(bytes, at + 4) * two32;
+  const high = readUint16(bytes, at + 4);
+  // Without floating-point arithmetic, V8 keeps a small result in its field and allocates nothing.
+  return high === 0 ? readUint32(bytes, at) : readUint32(bytes, at) + high * two32;
 }
 
 export function writeUint48(bytes: Uint8Array, at: number, value: number): number {
-  writeUint32(bytes, at, value % two32);
+  writeUint32(bytes, at, value >>> 0);
   return writeUint16(bytes, at + 4, value / two32);
 }

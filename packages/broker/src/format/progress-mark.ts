@@ -50,6 +50,8 @@ export interface ProgressMark extends OutboundProgress {
   readonly hopUpTo?: number | undefined;
 }
 
+const none: readonly never[] = [];
+
 /** The progress of a session that has no mark yet. */
 export const noProgress: ProgressMark = {
   doneUpTo: 0,
@@ -91,11 +93,20 @@ export function writeProgress(into: Uint8Array, mark: ProgressMark): number {
   return at;
 }
 
+export function readDoneUpTo(bytes: Uint8Array): number {
+  return readUint48(bytes, 0);
+}
+
 export function readProgress(bytes: Uint8Array): ProgressMark {
-  const doneUpTo = readUint48(bytes, 0);
-  const list = <T>(start: number, width: number, read: (at: number) => T): [T[], number] => {
+  const doneUpTo = readDoneUpTo(bytes);
+  const list = <T>(
+    start: number,
+    width: number,
+    read: (at: number) => T,
+  ): [readonly T[], number] => {
     const count = readUint16(bytes, start);
-    const items = Array.from({ length: count }, (_, i) => read(start + 2 + i * width));
+    const items =
+      count === 0 ? none : Array.from({ length: count }, (_, i) => read(start + 2 + i * width));
     return [items, start + 2 + count * width];
   };
   const [done, doneEnd] = list(24, 8, at => {

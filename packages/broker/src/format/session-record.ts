@@ -94,7 +94,8 @@ const subscriptionBytes = 1 + 4;
 
 const feedBytes = 6;
 
-const texts = new TextDecoder('utf-8', { ignoreBOM: true });
+/** Node's fastest decoder of UTF-8. It also works on a plain `Uint8Array`. */
+const { utf8Slice } = Buffer.prototype;
 
 export function writeSession(record: SessionRecord): Uint8Array {
   const { number, expirySeconds, expiresAtMs, owner, attributes } = record;
@@ -117,8 +118,8 @@ export function readSession(bytes: Uint8Array): SessionRecord {
     number: readUint32(bytes, 0),
     expirySeconds: readUint32(bytes, 4),
     expiresAtMs: readUint48(bytes, 8),
-    owner: nameEnd === sessionBytes ? null : texts.decode(bytes.subarray(sessionBytes, nameEnd)),
-    attributes: texts.decode(bytes.subarray(nameEnd)),
+    owner: nameEnd === sessionBytes ? null : utf8Slice.call(bytes, sessionBytes, nameEnd),
+    attributes: nameEnd === bytes.length ? '' : utf8Slice.call(bytes, nameEnd),
   };
 }
 
@@ -165,7 +166,8 @@ export function readSubscription(
   const slash = key.indexOf('/');
   return {
     number: Number(key.slice(0, slash)),
-    filter: key.slice(slash + 1),
+    // A joined string is a copy, whereas a slice would keep the whole key in memory.
+    filter: [key[slash + 1], key.slice(slash + 2)].join(''),
     options: {
       qos: (bytes[0] & SubscriptionFlag.qos) as QoS,
       noLocal: (bytes[0] & SubscriptionFlag.noLocal) !== 0,
@@ -174,6 +176,6 @@ export function readSubscription(
     },
     isWithdrawn: (bytes[0] & SubscriptionFlag.withdrawn) !== 0,
     feedAfter: isOwed ? readUint48(bytes, subscriptionBytes) : null,
-    feedState: isFed ? texts.decode(bytes.subarray(subscriptionBytes)) : null,
+    feedState: isFed ? utf8Slice.call(bytes, subscriptionBytes) : null,
   };
 }

@@ -94,7 +94,7 @@ export class ConnectHandler {
     this.#onResumed = onResumed;
     this.#publishWill = publishWill;
     this.#auth = new AuthHandler(context, (connection, packet, success) =>
-      this.#admit(connection, packet, success),
+      this.#applyIdentity(connection, packet, success),
     );
   }
 
@@ -126,7 +126,7 @@ export class ConnectHandler {
     }
     const { bytes, header, bodyStart, end } = reader;
     const packet = decodePacket(bytes, header, bodyStart, end, 5) as ConnectPacket;
-    this.#adopt(connection, packet);
+    this.#copyConnectSettings(connection, packet);
     const redirect = this.#context.redirects.get(connection);
     if (redirect !== undefined) {
       connection.refuse((connection.version === 5 ? redirect : unavailable).reasonCode, redirect);
@@ -147,7 +147,7 @@ export class ConnectHandler {
   }
 
   /** Copies the settings from CONNECT that apply even if the client is refused. */
-  #adopt(connection: Connection, packet: ConnectPacket): void {
+  #copyConnectSettings(connection: Connection, packet: ConnectPacket): void {
     const { protocolVersion, properties } = packet;
     const { remoteAddress, remotePort, peerCertificate, claimedAddress } = connection.client;
     const { name, rules } = connection.ticket.entrance;
@@ -223,7 +223,8 @@ export class ConnectHandler {
     const decided = (verdict: AuthenticateAnswer): void | Promise<void> => {
       if (verdict === true) return this.#check(connection, packet, plainWelcome);
       const said = verdict === false ? notAuthorized : verdict;
-      if (said?.reasonCode === ReasonCode.success) return this.#admit(connection, packet, said);
+      if (said?.reasonCode === ReasonCode.success)
+        return this.#applyIdentity(connection, packet, said);
       const refusal = checkedRefusal(said, PacketType.connack);
       this.#context.metrics.authenticationsRefused += 1;
       connection.refuse(refusal.reasonCode, refusal);
@@ -232,7 +233,7 @@ export class ConnectHandler {
     return isPending(answer) ? answer.then(decided) : decided(answer);
   }
 
-  #admit(
+  #applyIdentity(
     connection: Connection,
     packet: ConnectPacket,
     admission: Acceptance,
@@ -258,7 +259,7 @@ export class ConnectHandler {
       packet,
       provedName(connection.client, admission),
     );
-    return checks.run(() => this.#welcome(connection, packet, admission, checks));
+    return checks.run(() => this.#openSession(connection, packet, admission, checks));
   }
 
   /** Makes the user name the client identifier. @returns false if the client was refused instead */
@@ -278,7 +279,7 @@ export class ConnectHandler {
     return false;
   }
 
-  #welcome(
+  #openSession(
     connection: Connection,
     packet: ConnectPacket,
     admission: Acceptance,
@@ -298,8 +299,8 @@ export class ConnectHandler {
     if (connection.withProperties) {
       const imposed = serverKeepAlive(keepAlive, limits.keepAliveMaxSeconds);
       connack.properties = {
-        ...this.#agreement(connection, packet, expirySeconds, imposed, packetBytesMax),
-        ...this.#addition(connection, packet, admission),
+        ...this.#negotiatedProperties(connection, packet, expirySeconds, imposed, packetBytesMax),
+        ...this.#authProperties(connection, packet, admission),
       };
       keepAlive = imposed ?? keepAlive;
     }
@@ -446,7 +447,7 @@ export class ConnectHandler {
   }
 
   /** The CONNACK properties that differ from the client's request or from the defaults. */
-  #agreement(
+  #negotiatedProperties(
     connection: Connection,
     packet: ConnectPacket,
     expirySeconds: number,
@@ -471,7 +472,7 @@ export class ConnectHandler {
   }
 
   /** The CONNACK properties that come from authentication. */
-  #addition(
+  #authProperties(
     connection: Connection,
     packet: ConnectPacket,
     { responseInformation, userProperties, data }: Acceptance,

@@ -8,7 +8,7 @@ import { ProtocolError, PublishView, ReasonCode } from '@godwit/protocol';
 import type { Connection } from '../connection/connection.ts';
 import { checkUnreleased } from '../durable/unreleased-limit.ts';
 import { publishedMessage } from '../hooks/hook-arguments.ts';
-import { type Turns, Work } from '../load/turns.ts';
+import { receiversPerTurn, type Turns, Work } from '../load/turns.ts';
 import { encodeMessage } from '../message/encode-message.ts';
 import { Message } from '../message/message.ts';
 import { releaseSoon } from '../message/release-soon.ts';
@@ -191,6 +191,7 @@ export class PublishHandler {
       return this.#acceptance.answerAgain(connection, packetId);
     }
     if (view.retain || route.hasAfterStep) this.#context.turns.add(Work.retain);
+    if (route.subscriptions.length >= receiversPerTurn) this.#context.turns.end();
     const received = this.#message(connection, view, route);
     const { site } = connection;
     const message = site ? site.unmark(received, this.#context.clock.calendarMs()) : received;

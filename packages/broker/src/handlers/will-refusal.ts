@@ -9,7 +9,7 @@ import { isReserved } from '../routing/reserved-topic.ts';
 import type { Router } from '../routing/router.ts';
 import { quotedTopic } from '../routing/topic-text.ts';
 import type { Features } from '../settings/features.ts';
-import type { Limits } from '../settings/limits.ts';
+import { fitsTopicLimits, type Limits } from '../settings/limits.ts';
 
 export interface WillRules extends ControlContext {
   readonly router: Router;
@@ -43,13 +43,12 @@ function willRefusal(will: Will, client: ClientInfo, context: WillRules): number
   if (will.qos > limits.maximumQoS) return ReasonCode.qosNotSupported;
   // [MQTT-3.2.2-13]
   if (will.retain && !features.retain) return ReasonCode.retainNotSupported;
-  if (Buffer.byteLength(will.topic) > limits.topicBytesMax) return ReasonCode.topicNameInvalid;
+  if (!fitsTopicLimits(will.topic, limits)) return ReasonCode.topicNameInvalid;
   if (isReserved(will.topic) || context.router.isClosed(will.topic))
     return ReasonCode.notAuthorized;
   if (will.payload.length > limits.payloadBytesMax) return ReasonCode.packetTooLarge;
   const delaySeconds = will.properties?.willDelayInterval ?? 0;
   if (delaySeconds > limits.willDelayMaxSeconds) return ReasonCode.quotaExceeded;
-  if (will.topic.split('/').length > limits.topicLevelsMax) return ReasonCode.topicNameInvalid;
   if (!admitsTopic(context, client, will.topic)) return ReasonCode.topicNameInvalid;
   const isText = checkPayloadFormat && will.properties?.payloadFormatIndicator === 1;
   return isText && !isUtf8(will.payload) ? ReasonCode.payloadFormatInvalid : 0;

@@ -49,36 +49,53 @@ const usersMax = 10_000;
 const stepsAtOnce = 2000;
 /** The messages of each queue in memory that show how much it shares with other queues. */
 const sampledMessages = 32;
-/** A result is reused for this time, or for twenty times as long as its search took. */
+/** A result is reused for at least this time. */
 const reuseMs = 5000;
+/** The longest wait for a search. It is well below the time in which a home must answer another. */
+const patienceMs = 2000;
 
 export class LargestHolders {
   /** The result of the last search, the largest first. */
   latest: readonly LargeHolder[] = [];
   readonly #context: InspectContext;
-  #staleAtMs = Number.NEGATIVE_INFINITY;
+  #startMs = Number.NEGATIVE_INFINITY;
+  /** The duration of the last search; infinite while it runs. */
+  #tookMs = 0;
+  /** Resolves when the last search has ended, or has run for `patienceMs`. */
   #search: Promise<void> | undefined;
 
   constructor(context: InspectContext) {
     this.#context = context;
   }
 
-  /** Searches again, unless the last result is recent. */
-  async find(): Promise<readonly LargeHolder[]> {
-    if (this.#context.clock.monotonicMs() >= this.#staleAtMs) this.#search = this.#run();
+  /**
+   * Searches again, unless the last result is recent. A slow or failed search yields the result before it.
+   * @param restFactor a result is recent for this many times the duration of its search
+   */
+  async find(restFactor: number = 20): Promise<readonly LargeHolder[]> {
+    const ageMs = this.#context.clock.monotonicMs() - this.#startMs;
+    if (ageMs >= Math.max(reuseMs, restFactor * this.#tookMs))
+      this.#search = new Promise(answer => void this.#run(answer));
     await this.#search;
     return this.latest;
   }
 
-  async #run(): Promise<void> {
+  async #run(answer: () => void): Promise<void> {
     const context = this.#context;
-    const { clock, memory } = context;
-    const startMs = clock.monotonicMs();
-    this.#staleAtMs = Number.POSITIVE_INFINITY;
-    const found = [...(await largeSessions(context)), ...(await largeSubtrees(context))];
-    const bytesMin = memory.report.poolBytes * namedFraction;
-    this.latest = largest(found, found.length).filter(({ bytes }) => bytes >= bytesMin);
-    this.#staleAtMs = startMs + Math.max(reuseMs, 20 * (clock.monotonicMs() - startMs));
+    const { clock, memory, hookRunner } = context;
+    const timer = clock.after(patienceMs, answer);
+    this.#startMs = clock.monotonicMs();
+    this.#tookMs = Number.POSITIVE_INFINITY;
+    try {
+      const found = [...(await largeSessions(context)), ...(await largeSubtrees(context))];
+      const bytesMin = memory.report.poolBytes * namedFraction;
+      this.latest = largest(found, found.length).filter(({ bytes }) => bytes >= bytesMin);
+    } catch (error) {
+      hookRunner.failed('searching the largest holders of memory', null, error);
+    }
+    this.#tookMs = clock.monotonicMs() - this.#startMs;
+    timer.cancel();
+    answer();
   }
 }
 

@@ -66,7 +66,7 @@ export async function offlineClients(
   };
   const isWhole =
     retained.get(presenceMarker) === undefined ||
-    (await walkRecords(context, addRecord, patienceMs));
+    (await walkRecords(context, addRecord, { patienceMs }));
   let seen = 0;
   for (const session of sessions.values()) {
     seen += 1;

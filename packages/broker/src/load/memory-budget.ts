@@ -4,7 +4,13 @@
  * part. Sizes are calculated, not measured, so an answer does not depend on the garbage collector.
  */
 
-import { bufferFraction, Garbage, heapBytesMax, machineBytes } from '@godwit/runtime/memory';
+import {
+  bufferFraction,
+  Garbage,
+  heapBytesMax,
+  heapMibFor,
+  machineBytes,
+} from '@godwit/runtime/memory';
 import { sharedPayloadBytes } from '../message/shared-block.ts';
 import type { Metrics } from '../metrics/metrics.ts';
 import { Unwritten } from './unwritten.ts';
@@ -19,7 +25,7 @@ const counters = {
   incoming: 'memoryRefusedIncoming',
   outgoing: 'memoryRefusedOutgoing',
 } as const;
-type AskingHolder = Exclude<keyof typeof counters, 'outgoing'>;
+type AskingHolder = Exclude<keyof typeof counters, 'outgoing'> | 'users';
 /** Unsent data, the backlogs of flows, streams and work queues, and messages for other homes. */
 type BufferHolder = 'outgoing' | 'backlogs' | 'peers';
 
@@ -34,6 +40,22 @@ export interface MemoryReport {
   readonly cacheBytes: number;
   /** The estimated bytes of each holder. */
   readonly holders: Readonly<Record<AskingHolder | BufferHolder | 'unwritten', number>>;
+  /**
+   * The option that Node needs to use the whole budget, such as `--max-old-space-size=8192`. It is
+   * present only while a smaller heap is almost full.
+   */
+  readonly heapOption?: string;
+}
+
+/** The value of {@link Broker.userMemory}. */
+export interface UserMemory {
+  /**
+   * The bytes by which the stored users may still grow.
+   * @param isSmall a single user asks, which may use the reserve
+   */
+  roomBytes(isSmall: boolean): number;
+  /** Sets the bytes that all stored users take now. */
+  set(bytes: number): void;
 }
 
 /** The fields of a message that the budget reads and updates. */
@@ -49,8 +71,9 @@ const baseBytes = 80 * 1024 ** 2;
 export const deliveryBytes = 80;
 export const messageBytes = 320;
 export const retainedItemBytes = 250;
-export const sessionBytes = 1500;
-const socketBytes = 1000;
+export const sessionBytes = 1100;
+/** A connection's memory includes the windows of its session. */
+const socketBytes = 1400;
 const tlsBytes = 26_000;
 const webSocketBytes = 4000;
 /**
@@ -66,6 +89,8 @@ const timesFreeIfSmall = 16;
 const assuredFraction = 1 / 32;
 /** Sessions and subscriptions may fill V8's heap to this fraction. The broker is busy from 0.72. */
 const heapFraction = 0.6;
+/** The broker asks for a larger heap once sessions have used this fraction of their part of it. */
+const heapWarningFraction = 0.8;
 /** The heap of a broker without clients, in bytes. */
 const baseHeapBytes = 32 * 1024 ** 2;
 /** Each cache may take this fraction of the free pool, or else `cacheBytesMin`. */
@@ -88,8 +113,10 @@ export function subscriptionBytes(
 ): number {
   const hasWildcard = filter.includes('+') || filter.endsWith('#');
   // With several homes, a filter is also tracked for the peers, sent to them and kept there.
-  const copies = homes === null ? 1 : 3;
-  return copies * (300 + 2 * filter.length) + (hasWildcard ? 100 * filter.split('/').length : 0);
+  const peerBytes = homes === null ? 0 : 2 * (300 + 2 * filter.length);
+  let levels = hasWildcard ? 1 : 0;
+  for (let i = 0; hasWildcard && i < filter.length; i += 1) if (filter[i] === '/') levels += 1;
+  return 240 + 2 * filter.length + peerBytes + 100 * levels;
 }
 
 /** Estimated memory of a connection, by `ByteStream.kind`. */
@@ -111,6 +138,7 @@ export class MemoryBudget {
   subscriptions = 0;
   connections = 0;
   wills = 0;
+  users = 0;
   incoming = 0;
   storedQueues = 0;
   readonly unwritten: Unwritten;
@@ -127,6 +155,7 @@ export class MemoryBudget {
   #reservedBytes = 0;
   #unsampledBytes = 0;
   #uncheckedBytes = 0;
+  #hasWarnedOfHeap = false;
   readonly #refused = new Set<string>();
   readonly #heapBytesMax = heapBytesMax() * heapFraction - baseHeapBytes;
   readonly #metrics: Metrics;
@@ -171,7 +200,7 @@ export class MemoryBudget {
 
   /** The brokers of a group each report an equal part of the budget, so that their reports add up. */
   get report(): MemoryReport {
-    const { subscriptions, storedQueues, incoming } = this;
+    const { subscriptions, storedQueues, incoming, users, heapOption } = this;
     const [queues, retained, sessions] = [this.#queues, this.#retained, this.#sessions];
     const buffers = { outgoing: 0, unwritten: this.unwritten.bytes, backlogs: 0, peers: 0 };
     for (const [holder, bytes] of this.#buffers) buffers[holder] += bytes();
@@ -181,8 +210,26 @@ export class MemoryBudget {
       fixedBytes: partOf(this.#fixedBytes),
       poolBytes: partOf(this.poolBytes),
       cacheBytes: this.#cacheBytes,
-      holders: { queues, storedQueues, retained, sessions, subscriptions, incoming, ...buffers },
+      holders: {
+        queues,
+        storedQueues,
+        retained,
+        sessions,
+        subscriptions,
+        incoming,
+        users,
+        ...buffers,
+      },
+      ...(heapOption !== undefined && { heapOption }),
     };
+  }
+
+  /** The value of {@link MemoryReport.heapOption}. */
+  get heapOption(): string | undefined {
+    const inHeap = this.#group.reduce((sum, one) => sum + one.#heapBytes, 0);
+    if (inHeap < heapWarningFraction * this.#heapBytesMax) return undefined;
+    const mib = heapMibFor(Math.min(this.bytes, machineBytes()));
+    return mib * 1024 ** 2 > heapBytesMax() ? `--max-old-space-size=${mib}` : undefined;
   }
 
   /** Sets memory aside for the rest of the program, in place of the amount before. */
@@ -232,6 +279,17 @@ export class MemoryBudget {
     const holders = [...this.#refused];
     this.#refused.clear();
     return holders;
+  }
+
+  /** Warns once that the heap is too small, because only the program's owner can change that. */
+  warnOfSmallHeap(): void {
+    const { heapOption } = this;
+    if (heapOption === undefined || this.#hasWarnedOfHeap) return;
+    this.#hasWarnedOfHeap = true;
+    globalThis.process?.emitWarning?.(
+      `Node's heap will soon have no room for new sessions; start Node with ${heapOption}`,
+      { code: 'GODWIT_SMALL_HEAP' },
+    );
   }
 
   /** Measures the buffers, and fits the caches into the free part of the pool. */
@@ -336,7 +394,7 @@ export class MemoryBudget {
     let free = this.poolBytes;
     for (const one of this.#group) {
       free -= one.#sessions + one.subscriptions + one.#queues + one.storedQueues + one.#retained;
-      free -= one.incoming + one.unwritten.bytes + one.#bufferBytes;
+      free -= one.users + one.incoming + one.unwritten.bytes + one.#bufferBytes;
     }
     return free;
   }

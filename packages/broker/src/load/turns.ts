@@ -14,6 +14,9 @@ const topicWork = 3;
 const readShift = 11;
 const propertiesShift = 7;
 
+/** A message for this many receivers takes so long that other clients are served before the next one. */
+export const receiversPerTurn = 20_000;
+
 /** Cost of sending a message to one client. */
 const sentWork = 1 / 16;
 /** Work that one client may cause in a turn. */
@@ -29,6 +32,8 @@ interface Waiting {
 }
 
 export class Turns {
+  /** {@link end} has ended the current turn. This is cheaper to read than {@link isOver}. */
+  isEnded = false;
   readonly #clock: Clock;
   readonly #metrics: Metrics;
   #added: number;
@@ -50,16 +55,17 @@ export class Turns {
   }
 
   /** Work that was done for all clients since the start. */
-  get #work(): number {
+  #work(): number {
     const { topicsResolved, messagesSent } = this.#metrics;
     return this.#added + topicsResolved * topicWork + messagesSent * sentWork;
   }
 
   /** Starts or continues a client's turn, and counts the bytes that it has sent. */
   begin(client: object, bytes: number): void {
+    this.isEnded = false;
     if (this.#client !== client) {
       this.#client = client;
-      this.#since = this.#work;
+      this.#since = this.#work();
     }
     this.#added += bytes >> readShift;
   }
@@ -69,6 +75,12 @@ export class Turns {
     this.#added += work;
   }
 
+  /** Ends the current client's turn after its current packet. */
+  end(): void {
+    this.#added += turnWork;
+    this.isEnded = true;
+  }
+
   /** Counts the work of scanning the properties of a PUBLISH. */
   addProperties(bytes: number): void {
     this.#added += bytes >> propertiesShift;
@@ -76,12 +88,12 @@ export class Turns {
 
   /** Whether the current client has used up its turn. */
   get isOver(): boolean {
-    return this.#work - this.#since >= clientWorkMax;
+    return this.#work() - this.#since >= clientWorkMax;
   }
 
   /** Calls `go` at the client's next turn, after all other clients have been read. */
   wait(go: () => void): Timer {
-    const waiting = { go, work: this.#work - this.#since, isCancelled: false };
+    const waiting = { go, work: this.#work() - this.#since, isCancelled: false };
     this.#client = null;
     this.#waiting.push(waiting);
     this.#schedule();

@@ -137,9 +137,13 @@ export class HomeRouting implements OtherHomes {
     return this.#barriers.messagesArrived();
   }
 
-  searchRetained(filter: string, onProgress: () => void): RemoteWalk | null {
+  searchRetained(
+    filter: string,
+    onProgress: () => void,
+    isOwnPresence: boolean = false,
+  ): RemoteWalk | null {
     if (isLocalTopic(filter)) return null;
-    const open = (): RemoteWalk => this.#searches.open(filter, onProgress);
+    const open = (): RemoteWalk => this.#searches.open({ filter, isOwnPresence }, onProgress);
     return this.isAlone ? this.#searchAlone(filter, open) : open();
   }
 

@@ -141,7 +141,7 @@ export class MeshHome implements Mesh {
     }
     table.records.restore();
     table.setMap(map);
-    this.#discardLeftovers = this.#transit.findLeftovers();
+    this.#discardLeftovers = await this.#transit.findLeftovers();
     await this.#markIfNew();
     await table.reconcile().catch(error => {
       // On a full disk a new home is added later. It gets no shares before that.

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { PacketType } from '@godwit/protocol';
 import { Broker } from '../broker.ts';
+import { Retained } from '../retained/retained.ts';
 import {
   afterMove,
   firstShareMap,
@@ -14,6 +15,7 @@ import {
 import { numbers, published, textsAt } from '../testing/mesh-clients.ts';
 import { MeshWorld, meshWorld } from '../testing/mesh-world.ts';
 import { publishOf, subscribe } from '../testing/test-broker.ts';
+import { RemoteInterest } from './traffic/remote-interest.ts';
 
 test('the plan moves only the shares of the home that comes or goes', async () => {
   for (const count of [1, 2, 3, 7, 49]) {
@@ -147,4 +149,69 @@ test('the pause of a move holds back wills and messages of the program, in order
   });
   await world.resize(['a']);
   assert.deepEqual(await textsAt(await world.lasting(id)), ['own', 'will']);
+});
+
+test('a message that many moving sessions wait for is stored once, and keeps its place', async t => {
+  const world = await meshWorld(['a', 'b'], { mesh: { sharesPerMove: 512 } });
+  const ids = numbers(6).map(at => world.keyOn('b', `device${at}-`));
+  for (const id of ids) {
+    const client = await world.lasting(id);
+    for (const filter of ['all', id]) await subscribe(client, filter, { qos: 1 });
+    world.brokers.get('b')!.disconnect(id);
+  }
+  const topics = [ids[5], 'all', ids[2], 'all', ids[0]];
+  for (const topic of topics) world.brokers.get('b')!.publish(topic, topic, { qos: 1 });
+  await world.clock.advance(1000);
+  const offer = t.mock.method(world.engines.get('a')!.accepts, 'offer');
+  await world.resize(['a']);
+  assert.equal(offer.mock.callCount(), topics.length);
+  world.crash('a');
+  await world.heal();
+  for (const id of ids) {
+    const expected = topics.filter(topic => topic === 'all' || topic === id);
+    assert.deepEqual(await textsAt(await world.lasting(id)), expected);
+  }
+});
+
+test('all steps of a move share one walk through the retained topics, and miss no new one', async t => {
+  const world = await meshWorld(['a', 'b'], { mesh: { sharesPerMove: 32 } });
+  let count = 0;
+  const retainSome = (): void => {
+    for (const end = count + 20; count < end; count += 1)
+      world.brokers.get('a')!.publish(`state/${count}`, 'x', { qos: 1, retain: true });
+  };
+  retainSome();
+  world.onMap = retainSome;
+  const walks = t.mock.method(Retained.prototype, 'all');
+  await world.resize(['a']);
+  assert.equal(walks.mock.callCount(), 1);
+  assert.equal([...world.brokers.get('a')!.inspector.retained('state/#')].length, count);
+});
+
+test('a restarted home announces many filters, which its peer learns over several turns', async t => {
+  const count = 4000;
+  const world = await meshWorld(['a', 'b']);
+  const filterOf = (at: number): string => `${at}`.padEnd(200, '.');
+  const ids = numbers(count / 100).map(at => world.keyOn('b', `device${at}-`));
+  for (const [index, id] of ids.entries()) {
+    const client = await world.lasting(id);
+    for (let at = 0; at < 100; at += 1)
+      await subscribe(client, filterOf(100 * index + at), { qos: 1 });
+  }
+  world.crash('b');
+  const { mock } = t.mock.method(RemoteInterest.prototype, 'setFilter');
+  let inFirstTurn = 0;
+  mock.mockImplementationOnce(() =>
+    world.clock.defer(() => {
+      inFirstTurn = mock.callCount();
+    }),
+  );
+  await world.heal();
+  assert.deepEqual([inFirstTurn, mock.callCount()], [1000, count]);
+  // The filters share their state, so the end of one session must leave the others announced.
+  world.brokers.get('b')!.endSession(ids[0]);
+  await world.clock.advance(1000);
+  assert.equal(mock.callCount(), count + 100);
+  world.brokers.get('a')!.publish(filterOf(count - 1), 'news', { qos: 1 });
+  assert.deepEqual(await textsAt(await world.lasting(ids.at(-1)!)), ['news']);
 });

@@ -3,6 +3,7 @@ import { suite, test } from 'node:test';
 import { PacketType, type PublishPacket, ReasonCode } from '@godwit/protocol';
 import type { RawClient } from '@godwit/testkit';
 import { Broker } from '../broker.ts';
+import { Retained } from '../retained/retained.ts';
 import { durableWorld } from '../testing/durable-world.ts';
 import { published } from '../testing/mesh-clients.ts';
 import { meshWorld } from '../testing/mesh-world.ts';
@@ -194,6 +195,45 @@ suite('presence', () => {
     world.broker.forgetPresenceOf('ada');
     await world.clock.advance(100);
     deepEqual(await changesAt(await watch(world)), ['ben normal']);
+  });
+
+  for (const homes of [['a'], ['a', 'b', 'c']]) {
+    test(`removing a user reads only its own records, with ${homes.length} homes`, async t => {
+      const world = await meshWorld(homes, {
+        broker: { presence: {}, hooks: { authenticate: () => true } },
+      });
+      const visit = async (username: string, ...clientIds: string[]): Promise<void> => {
+        for (const id of clientIds) (await world.connected(id, { username })).send(bye);
+        await world.clock.advance(10_000);
+      };
+      await visit('ada', 'ada', 'phone', 'sold', 'a/+');
+      for (const home of homes) world.crash(home);
+      await world.heal();
+      await visit('ben', 'ben', 'sold', 'tablet');
+      await visit('ada', 'watch');
+      const match = t.mock.method(Retained.prototype, 'match');
+      for (const broker of world.brokers.values())
+        for (const name of ['ada', 'x'.repeat(65_535)]) broker.forgetPresenceOf(name);
+      await world.clock.advance(2000);
+      const read = match.mock.calls.map(call => call.arguments[0].replace('$presence/', ''));
+      deepEqual(read.filter(id => id !== 'sold').sort(), ['a/%2B', 'ada', 'phone', 'watch']);
+      const left = [...world.brokers.values()].flatMap(one => [
+        ...one.inspector.retained('$presence/#'),
+      ]);
+      deepEqual(left.map(({ topic }) => topic.split('/')[1]).sort(), ['ben', 'sold', 'tablet']);
+    });
+  }
+
+  test('a removed user takes its records along when it has had too many clients to remember', async () => {
+    const world = testBroker({ presence: {}, hooks: { authenticate: () => true } });
+    await world.clock.advance(100);
+    for (let at = 0; at < 1100; at += 1)
+      (await world.connected({ clientId: `${at}`.padEnd(100, '.'), username: 'ada' })).send(bye);
+    await world.settle();
+    equal([...world.broker.inspector.retained('$presence/#')].length, 1100);
+    world.broker.forgetPresenceOf('ada');
+    await world.clock.advance(100);
+    deepEqual([...world.broker.inspector.retained('$presence/#')], []);
   });
 
   test('after a crash, the clients that stay away for the grace period become offline', async () => {

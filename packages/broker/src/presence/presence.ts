@@ -3,7 +3,7 @@
  * so its changes arrive in order. After a crash or a move, the home corrects the records that still
  * say online.
  */
-import type { ConnectPacket } from '@godwit/protocol';
+import { type ConnectPacket, parseTopicFilter } from '@godwit/protocol';
 import type { Timer } from '@godwit/runtime';
 import type { ClientInfo } from '../hooks/hook-types.ts';
 import type { Departure } from '../session/departure.ts';
@@ -23,6 +23,7 @@ import {
   vouchedAttributes,
 } from './presence-record.ts';
 import { RecordWriter, type WriterContext } from './record-writer.ts';
+import { UserClients } from './user-clients.ts';
 import { walkRecords } from './walk-records.ts';
 
 export interface PresenceContext extends WriterContext {
@@ -31,6 +32,8 @@ export interface PresenceContext extends WriterContext {
 
 /** Moves come in many steps. The check of the records waits until they have paused for this long. */
 const settleMs = 1000;
+/** Upper bound on the records that a check reads one by one. For more, it reads all records. */
+const lookupsMax = 1000;
 const noBytes = new Uint8Array();
 
 export class Presence {
@@ -41,12 +44,14 @@ export class Presence {
   readonly #online = new WeakMap<object, PresenceRecord>();
   /** The users whose records the next check removes, with the time of each user's removal. */
   #removedUsers = new Map<string, number>();
+  /** Each check of all records builds this anew; null before the first one, and after a failed one. */
+  #userClients: UserClients | null = null;
   /** No record is corrected before this time, so that its client can come back first. */
   #checkAtMs = 0;
   #timer: Timer | null = null;
   #isChecking = false;
   #isStopped = false;
-  /** The reason that the next check gives to stale records; null if no check is needed. */
+  /** The reason that the next check gives to stale records; null if no record can be stale. */
   #staleReason: 'restart' | 'moved' | null = null;
 
   constructor(context: PresenceContext, options: PresenceOptions) {
@@ -127,6 +132,7 @@ export class Presence {
     const online = this.#online.get(connection);
     if (online === undefined) return;
     const record = { ...online, online: false, ts: atMs, disconnected_at: atMs, reason };
+    this.#userClients?.add(record, false);
     const delayMs = isBrokersOwn ? this.#graceMs : this.#settings.offlineDelaySeconds * 1000;
     // The record of the connection that takes over replaces this change before any delay ends.
     this.#writer.write(record.clientid, record, Math.max(delayMs, reason === 'taken_over' ? 1 : 0));
@@ -140,7 +146,7 @@ export class Presence {
   /** Removes the records that a user's clients have now, unless they are connected. */
   forgetUser(username: string): void {
     this.#removedUsers.set(username, this.#nowMs());
-    this.#check(this.#staleReason ?? 'restart', 0);
+    this.#check(this.#staleReason, 0);
   }
 
   /** How long a client that the broker has cut may take to come back. */
@@ -153,8 +159,8 @@ export class Presence {
     return Math.floor(this.#context.clock.calendarMs());
   }
 
-  /** Has all records checked after `delayMs`. One check runs at a time, and serves all requests. */
-  #check(staleReason: 'restart' | 'moved', delayMs: number): void {
+  /** Has the records checked after `delayMs`. One check runs at a time, and serves all requests. */
+  #check(staleReason: 'restart' | 'moved' | null, delayMs: number): void {
     const { clock } = this.#context;
     if (this.#staleReason !== 'restart') this.#staleReason = staleReason;
     this.#checkAtMs = Math.max(this.#checkAtMs, clock.monotonicMs() + delayMs);
@@ -166,17 +172,42 @@ export class Presence {
 
   async #checkNow(): Promise<void> {
     const { hookRunner, clock } = this.#context;
-    const [reason, removedUsers] = [this.#staleReason!, this.#removedUsers];
+    const [reason, removedUsers] = [this.#staleReason, this.#removedUsers];
     this.#staleReason = null;
     this.#removedUsers = new Map();
     this.#isChecking = true;
-    await walkRecords(this.#context, (topic, record) => {
+    await this.#read(reason === null ? [...removedUsers.keys()] : null, (topic, record) => {
       // Clients that this home has got during the check have their grace period too.
       const mayCorrect = clock.monotonicMs() >= this.#checkAtMs - 1;
       this.#correct(topic, record, mayCorrect ? reason : null, removedUsers);
-    }).catch(error => hookRunner.failed('checking the presence records', null, error));
+    }).catch(error => {
+      this.#userClients = null;
+      hookRunner.failed('checking the presence records', null, error);
+    });
     this.#isChecking = false;
-    if (this.#staleReason !== null) this.#check(this.#staleReason, 0);
+    if (this.#staleReason !== null || this.#removedUsers.size > 0)
+      this.#check(this.#staleReason, 0);
+  }
+
+  /** Visits at least the records of these users, or with null those of all clients of this home. */
+  async #read(usernames: string[] | null, visit: Parameters<typeof walkRecords>[1]): Promise<void> {
+    const context = this.#context;
+    const clientIds = usernames && this.#userClients?.of(usernames, lookupsMax);
+    if (clientIds) {
+      const topics = clientIds
+        .filter(clientId => context.homes?.owns(clientId) ?? true)
+        .map(clientId => presencePrefix + topicPartOf(clientId))
+        // A user name may be too long for a topic.
+        .filter(topic => parseTopicFilter(topic) !== null);
+      await Promise.all(topics.map(filter => walkRecords(context, visit, { filter })));
+      return;
+    }
+    const clients = new UserClients(context.retained.accounts.seed);
+    this.#userClients = clients;
+    await walkRecords(context, (topic, record) => {
+      if (record !== null) clients.add(record, true);
+      visit(topic, record);
+    });
   }
 
   /** @param reason null leaves a stale record to the next check */

@@ -8,7 +8,7 @@ import { encodeMessage, type MessageInit } from '../message/encode-message.ts';
 import { type DistributeContext, distribute, unstored } from '../publishing/distribute.ts';
 import { admitsRetained } from '../publishing/retained-room.ts';
 import { clientEventsPrefix } from '../routing/reserved-topic.ts';
-import type { Limits } from '../settings/limits.ts';
+import { fitsTopicLimits, type Limits } from '../settings/limits.ts';
 import type { PresenceSettings } from '../settings/presence-options.ts';
 import { Deadline, type TimerWheel } from '../time/timer-wheel.ts';
 import { type PresenceRecord, presencePrefix, topicPartOf } from './presence-record.ts';
@@ -153,9 +153,7 @@ export class RecordWriter {
   /** Whether the topic limits allow a topic. If not, that is counted. */
   #fits(topic: string): boolean {
     const { limits, metrics } = this.#context;
-    const fits =
-      Buffer.byteLength(topic) <= limits.topicBytesMax &&
-      (topic.length < limits.topicLevelsMax || topic.split('/').length <= limits.topicLevelsMax);
+    const fits = fitsTopicLimits(topic, limits);
     if (!fits) metrics.presenceSkipped += 1;
     return fits;
   }

@@ -1,9 +1,15 @@
 /** Reads the presence records of this home's clients from all homes, without stalling the broker. */
-import { publishedMessage } from '../hooks/hook-arguments.ts';
 import { clientIdOf, type PresenceRecord, parseRecord, presencePrefix } from './presence-record.ts';
 import type { WriterContext } from './record-writer.ts';
 
 type WalkContext = Pick<WriterContext, 'homes' | 'retained' | 'clock' | 'hookRunner'>;
+
+interface WalkOptions {
+  /** Ends the walk early if a home is silent for this long. */
+  readonly patienceMs?: number;
+  /** The topics to read. Default: all records. */
+  readonly filter?: string;
+}
 
 /** Steps of the search before other work gets a turn. */
 const stepsAtOnce = 256;
@@ -11,17 +17,15 @@ const stepsAtOnce = 256;
 /**
  * Resolves when all homes have answered, or the broker has stopped.
  * @param visit gets null for a message that a client retained while presence was off
- * @param patienceMs ends the walk early if a home is silent for this long
  * @returns false if the walk has ended early
  */
 export async function walkRecords(
   { homes, retained, clock, hookRunner }: WalkContext,
   visit: (topic: string, record: PresenceRecord | null) => void,
-  patienceMs?: number,
+  { patienceMs, filter = `${presencePrefix}+/#` }: WalkOptions = {},
 ): Promise<boolean> {
-  const filter = `${presencePrefix}+/#`;
   let wake = (): void => {};
-  const walk = homes?.searchRetained(filter, () => wake()) ?? retained.match(filter, clock);
+  const walk = homes?.searchRetained(filter, () => wake(), true) ?? retained.match(filter, clock);
   let isWhole = true;
   for (let steps = 1; isWhole && !hookRunner.isStopped; steps += 1) {
     const { done, value } = walk.next();
@@ -36,8 +40,9 @@ export async function walkRecords(
     } else if (value !== null) {
       const clientId = clientIdOf(value.topic);
       if (homes?.owns(clientId) ?? true) {
+        const payload = value.bytes.subarray(value.payloadStart, value.payloadEnd);
         const isOurs = value.publisher === '';
-        visit(value.topic, isOurs ? parseRecord(publishedMessage(value).payload, clientId) : null);
+        visit(value.topic, isOurs ? parseRecord(payload, clientId) : null);
       }
     }
     if (steps % stepsAtOnce === 0) await new Promise<void>(go => clock.defer(go));

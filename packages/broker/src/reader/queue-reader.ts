@@ -96,8 +96,8 @@ export class QueueReader implements Reader, Receiver, SessionReader {
     this.#backlog = new Backlog(stream, durability.engine.accepts, parts.cache);
     // Files of the backlog may have been deleted before the mark said so.
     const deletedUpTo = this.#backlog.length > 0 ? this.#backlog.firstNumber - 1 : 0;
-    this.#doneUpTo = Math.max(durable.restoredUpTo, deletedUpTo);
-    this.leads = new ClockLeads(durable.restoredLeads ?? [[1, parts.clock.leadMs()]]);
+    this.#doneUpTo = Math.max(durable.restoredMark?.doneUpTo ?? 0, deletedUpTo);
+    this.leads = new ClockLeads(durable.restoredMark?.leads ?? [[1, parts.clock.leadMs()]]);
     this.#lastNumber = Math.max(
       queue.nextNumber - 1,
       this.#backlog.lastNumber,
@@ -115,7 +115,7 @@ export class QueueReader implements Reader, Receiver, SessionReader {
     this.#backlog.release(this.#doneUpTo);
     // An import or an older version has stored no lead. After a jump of the calendar, the next start
     // would assume another one. A new reader needs its first mark too, which names it for a repair.
-    if (durable.restoredLeads === undefined) this.progressed();
+    if (durable.restoredMark?.leads === undefined) this.progressed();
   }
 
   get stats(): ReaderStats {
@@ -165,7 +165,8 @@ export class QueueReader implements Reader, Receiver, SessionReader {
 
   /** The ranges that {@link ReaderOwner.finished} gave last in the previous run. */
   get finishedAtStart(): OutboundProgress['done'] {
-    return this.#parts.durable.restoredDone;
+    const mark = this.#parts.durable.restoredMark;
+    return mark !== undefined && mark.sentUpTo === mark.doneUpTo ? mark.done : [];
   }
 
   get #bytes(): number {

@@ -5,6 +5,7 @@
  */
 
 import { parseTopicFilter } from '@godwit/protocol';
+import { Serializer } from '@godwit/runtime';
 import { EngineError, type Stream } from '@godwit/storage';
 import type { Durability } from '../durable/durability.ts';
 import { durableOf } from '../durable/durable-session.ts';
@@ -60,8 +61,8 @@ export class ReaderTable implements Readers {
   readonly #rows = new Map<string, Row>();
   readonly #cache = new ChunkCache(cachedBytesMax);
   readonly #share: ReaderShare;
-  /** The latest change; null until the stored readers are restored. */
-  #latest: Promise<unknown> | null = null;
+  /** Runs the changes one at a time; null until the stored readers are restored. */
+  #changes: Serializer | null = null;
 
   /** @throws RangeError for a bad name or option */
   constructor(context: ReaderContext, initial: Readonly<Record<string, ReaderOptions>>) {
@@ -106,7 +107,7 @@ export class ReaderTable implements Readers {
       sessions.reserve(session);
       this.#add(key, session, await this.#backlogOf(key));
     }
-    this.#latest = Promise.resolve();
+    this.#changes = new Serializer();
     for (const [name, options] of Object.entries(this.#initial)) await this.set(name, options);
   }
 
@@ -155,12 +156,10 @@ export class ReaderTable implements Readers {
   }
 
   #inTurn<T>(change: () => Promise<T>): Promise<T> {
-    if (this.#latest === null) {
+    if (this.#changes === null) {
       return Promise.reject(new EngineError('closed', 'readers need a broker that has started'));
     }
-    const changed = this.#latest.then(change);
-    this.#latest = changed.catch(() => {});
-    return changed;
+    return this.#changes.run(change);
   }
 
   async #create(kind: ReaderKind, name: string): Promise<Row> {

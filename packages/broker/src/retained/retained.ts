@@ -115,11 +115,13 @@ export class Retained {
     return isPut;
   }
 
-  /** Takes over a stored message. It counts against its publisher's quota, but may exceed it. */
+  /** Copies a stored message. It counts against its publisher's quota, but may exceed it. */
   restore(message: Message): void {
     // The buffer that the message was read from is garbage now.
     this.#memory.allocated(message.size);
-    this.force(message, 0);
+    this.#nodes.table.isLoading = true;
+    this.force(message.size < largeBytes ? message : message.copy(), 0);
+    this.#nodes.table.isLoading = false;
   }
 
   delete(topic: string): void {

@@ -5,6 +5,17 @@ import type { Member, Subscription } from './subscription.ts';
 
 export type PlainQoS = -1 | 0 | 2;
 
+/** Most filters of a fleet have one plain subscription, which then stands in for an `Interest`. */
+export type Subscribers = Interest | Subscription;
+
+/** The interest of a filter. For a lone subscription it is a new object. */
+export function interestOf(subscribers: Subscribers | undefined): Interest {
+  if (subscribers instanceof Interest) return subscribers;
+  const interest = new Interest();
+  if (subscribers !== undefined) interest.add(subscribers, null);
+  return interest;
+}
+
 export class Interest {
   /**
    * The plain subscriptions, unordered. Each knows its index, so removal takes constant time. A
@@ -47,7 +58,12 @@ export class Interest {
     subscription.position = this.members.length;
     // A literal has the exact size; pushing to an empty array would reserve spare room.
     if (this.members.length === 0) this.members = [subscription];
-    else this.members.push(subscription);
+    else {
+      // The members share one string for their filter.
+      const { filter } = this.members[0];
+      if (subscription.filter === filter) subscription.filter = filter;
+      this.members.push(subscription);
+    }
     this.#special += subscription.isSpecial ? 1 : 0;
     this.#stored += subscription.isStored ? 1 : 0;
   }

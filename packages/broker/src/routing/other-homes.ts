@@ -67,6 +67,13 @@ export interface OtherHomes {
   filtersKnown(): Promise<unknown>;
   /** Resolves when the messages that any home has routed so far have arrived, or after a short time. */
   messagesArrived(): Promise<unknown>;
-  /** Null if only this home can have matching messages. */
-  searchRetained(filter: string, onProgress: () => void): RemoteWalk | null;
+  /**
+   * Null if only this home can have matching messages.
+   * @param isOwnPresence the search needs only the presence records of this home's clients
+   */
+  searchRetained(
+    filter: string,
+    onProgress: () => void,
+    isOwnPresence?: boolean,
+  ): RemoteWalk | null;
 }

@@ -51,7 +51,10 @@ class Listener implements Receiver {
     const subscription = this.subscriptions.get(filter);
     if (subscription === undefined) this.subscribe(router, filter, options);
     else if (subscription.qos === options.qos) this.unsubscribe(router, filter);
-    else router.replace(subscription, { ...subscription, ...options });
+    else {
+      const { qos, noLocal, retainAsPublished, identifier } = subscription;
+      router.replace(subscription, { qos, noLocal, retainAsPublished, identifier, ...options });
+    }
   }
 
   unsubscribe(router: Router, filter: string): void {

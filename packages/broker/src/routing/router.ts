@@ -9,7 +9,7 @@ import { Metrics } from '../metrics/metrics.ts';
 import type { AckLevel } from '../settings/ack-level.ts';
 import { FilterChanges } from './filter-changes.ts';
 import { hashBytes } from './hash-bytes.ts';
-import { Interest } from './interest.ts';
+import { interestOf, type Subscribers } from './interest.ts';
 import type { Receiver } from './receiver.ts';
 import { isReserved } from './reserved-topic.ts';
 import { Route } from './route.ts';
@@ -49,7 +49,7 @@ export class Router {
   readonly #stepSources: StepSource[] = [];
   /** The generation of the last {@link resetRoutes}. */
   #resetAt = -1;
-  readonly #filters: FilterTree<Interest>;
+  readonly #filters: FilterTree<Subscribers>;
   readonly #changes: FilterChanges;
   readonly #routes: RouteCache;
   readonly #match: TopicMatch;
@@ -72,7 +72,7 @@ export class Router {
     this.generation = 0;
     this.hashSeed = hashSeed;
     this.groups = new Map();
-    this.#filters = new FilterTree<Interest>(hashSeed);
+    this.#filters = new FilterTree<Subscribers>(hashSeed);
     this.#changes = new FilterChanges();
     this.#routes = new RouteCache(limits, metrics);
     this.#match = new TopicMatch(this.#filters);
@@ -89,12 +89,11 @@ export class Router {
   /** Adds a subscription with a valid filter. A shared filter needs a `SharedReceiver`. */
   add(subscription: Subscription): void {
     const { filter, share } = splitFilter(subscription.filter);
-    let interest = this.#filters.get(filter);
-    if (interest === undefined) {
-      interest = new Interest();
-      this.#filters.set(filter, interest);
-    }
+    const found = this.#filters.get(filter);
+    const interest = interestOf(found);
     interest.add(subscription, share, this.#newStrategy);
+    const isAlone = found === undefined && share === null;
+    if (interest !== found) this.#filters.set(filter, isAlone ? subscription : interest);
     this.observer?.count(subscription, 1);
     if (share !== null) this.groups.set(subscription.filter, interest.groups!.get(share)!);
     this.noteChange(filter);
@@ -102,8 +101,9 @@ export class Router {
 
   remove(subscription: Subscription): void {
     const { filter, share } = splitFilter(subscription.filter);
-    const interest = this.#filters.get(filter);
-    if (interest === undefined) return;
+    const found = this.#filters.get(filter);
+    if (found === undefined) return;
+    const interest = interestOf(found);
     if (subscription.position >= 0) this.observer?.count(subscription, -1);
     interest.remove(subscription, share);
     if (share !== null && !interest.groups?.has(share)) this.groups.delete(subscription.filter);
@@ -113,15 +113,17 @@ export class Router {
 
   /** Yields the plain and shared subscriptions of each filter. */
   *subscriptionsByFilter(): Generator<Subscription[], void, undefined> {
-    for (const [, { members, groups }] of this.#filters.entries())
+    for (const [, subscribers] of this.#filters.entries()) {
+      const { members, groups } = interestOf(subscribers);
       yield members.concat(...Array.from(groups?.values() ?? [], group => group.members));
+    }
   }
 
   /** Changes a subscription's options without interrupting its messages. [MQTT-3.8.4-3] */
   replace(subscription: Subscription, options: SubscriptionOptions): void {
     const { filter, share } = splitFilter(subscription.filter);
     // An interest counts plain members by their options. A group reads them at each delivery.
-    const interest = share === null ? this.#filters.get(filter) : undefined;
+    const interest = share === null ? interestOf(this.#filters.get(filter)) : undefined;
     // A subscription that has ended must not return to the router.
     if (subscription.position < 0) return;
     this.observer?.count(subscription, -1);
@@ -257,7 +259,7 @@ export class Router {
       return;
     }
     const { filter, share: name } = splitFilter(groupFilter);
-    const group = this.#filters.get(filter)?.groups?.get(name!);
+    const group = interestOf(this.#filters.get(filter)).groups?.get(name!);
     const { bytes, topicStart, topicEnd } = message;
     const topicHash = hashBytes(bytes, topicStart, topicEnd);
     if (group?.deliver(message, topicHash, from)) metrics.messagesReassigned += 1;

@@ -12,21 +12,22 @@ export interface SubscriptionOptions {
   readonly identifier: number;
 }
 
+interface Terms extends SubscriptionOptions {
+  readonly identifiers: Uint8Array | null;
+  readonly parts: readonly Subscription[] | null;
+}
+
+/** Subscriptions with equal options share their terms, up to this Subscription Identifier. */
+const sharedIdentifierMax = 127;
+const sharedTerms = new Map<number, Terms>();
+
 export class Subscription<Target extends Receiver = Receiver> implements DeliveryTerms {
   readonly receiver: Target;
-  /** The filter, including `$share/name/` if it is shared. */
-  readonly filter: string;
-  qos: QoS;
-  noLocal: boolean;
-  retainAsPublished: boolean;
-  /** The Subscription Identifier; 0 if there is none or the subscription is merged. */
-  identifier: number;
-  /** Encoded Subscription Identifier properties that go with each message, or null. */
-  identifiers: Uint8Array | null;
-  /** The subscriptions this one was merged from, or null. */
-  readonly parts: readonly Subscription[] | null;
+  /** The filter, including `$share/name/` if it is shared. The router may swap in an equal string. */
+  filter: string;
   /** The index among the members of its filter or shared group; -1 while it is not routed. */
   position: number;
+  #terms: Terms;
 
   constructor(
     receiver: Target,
@@ -36,13 +37,35 @@ export class Subscription<Target extends Receiver = Receiver> implements Deliver
   ) {
     this.receiver = receiver;
     this.filter = filter;
-    this.qos = options.qos;
-    this.noLocal = options.noLocal;
-    this.retainAsPublished = options.retainAsPublished;
-    this.identifier = options.identifier;
-    this.identifiers = encodeIdentifier(options.identifier);
-    this.parts = parts;
     this.position = -1;
+    this.#terms = parts === null ? termsOf(options) : newTerms(options, parts);
+  }
+
+  get qos(): QoS {
+    return this.#terms.qos;
+  }
+
+  get noLocal(): boolean {
+    return this.#terms.noLocal;
+  }
+
+  get retainAsPublished(): boolean {
+    return this.#terms.retainAsPublished;
+  }
+
+  /** The Subscription Identifier; 0 if there is none or the subscription is merged. */
+  get identifier(): number {
+    return this.#terms.identifier;
+  }
+
+  /** Encoded Subscription Identifier properties that go with each message, or null. */
+  get identifiers(): Uint8Array | null {
+    return this.#terms.identifiers;
+  }
+
+  /** The subscriptions this one was merged from, or null. */
+  get parts(): readonly Subscription[] | null {
+    return this.#terms.parts;
   }
 
   /** Messages need individual handling, because of Subscription Identifiers or No Local. */
@@ -57,11 +80,7 @@ export class Subscription<Target extends Receiver = Receiver> implements Deliver
 
   /** Only the router may call this, because it must invalidate the affected routes. */
   replace(options: SubscriptionOptions): void {
-    this.qos = options.qos;
-    this.noLocal = options.noLocal;
-    this.retainAsPublished = options.retainAsPublished;
-    this.identifier = options.identifier;
-    this.identifiers = encodeIdentifier(options.identifier);
+    this.#terms = termsOf(options);
   }
 }
 
@@ -77,31 +96,18 @@ export function mergeSubscriptions(parts: readonly Subscription[]): Subscription
   let qos: QoS = 0;
   let noLocal = false;
   let retainAsPublished = false;
-  let identifierBytes = 0;
   for (const part of parts) {
     if (part.qos > qos) qos = part.qos;
     noLocal ||= part.noLocal;
     retainAsPublished ||= part.retainAsPublished;
-    identifierBytes += part.identifiers?.length ?? 0;
   }
   const { receiver, filter } = parts[0];
-  const merged = new Subscription(
+  return new Subscription(
     receiver,
     filter,
     { qos, noLocal, retainAsPublished, identifier: 0 },
     parts,
   );
-  if (identifierBytes > 0) {
-    const identifiers = new Uint8Array(identifierBytes);
-    let at = 0;
-    for (const part of parts) {
-      if (part.identifiers === null) continue;
-      identifiers.set(part.identifiers, at);
-      at += part.identifiers.length;
-    }
-    merged.identifiers = identifiers;
-  }
-  return merged;
 }
 
 /**
@@ -115,6 +121,17 @@ export function withoutNoLocal(subscription: Subscription): Subscription | null 
   return others.length === 1 ? others[0] : mergeSubscriptions(others);
 }
 
-function encodeIdentifier(identifier: number): Uint8Array | null {
-  return identifier === 0 ? null : encodeIdentifiers([identifier]);
+function termsOf(options: SubscriptionOptions): Terms {
+  const { qos, noLocal, retainAsPublished, identifier } = options;
+  if (identifier > sharedIdentifierMax) return newTerms(options, null);
+  const key = 16 * identifier + (retainAsPublished ? 8 : 0) + (noLocal ? 4 : 0) + qos;
+  if (!sharedTerms.has(key)) sharedTerms.set(key, newTerms(options, null));
+  return sharedTerms.get(key)!;
+}
+
+function newTerms(options: SubscriptionOptions, parts: readonly Subscription[] | null): Terms {
+  const { qos, noLocal, retainAsPublished, identifier } = options;
+  const numbers = (parts ?? [options]).map(one => one.identifier).filter(one => one !== 0);
+  const identifiers = numbers.length === 0 ? null : encodeIdentifiers(numbers);
+  return { qos, noLocal, retainAsPublished, identifier, identifiers, parts };
 }

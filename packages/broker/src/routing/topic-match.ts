@@ -3,14 +3,14 @@
  * the next topic often has the same subscribers. Its route then shares their lists.
  */
 import type { FilterTree } from '@godwit/protocol';
-import type { Interest, PlainQoS } from './interest.ts';
+import { interestOf, type PlainQoS, type Subscribers } from './interest.ts';
 import { joinSubscriptions } from './join-subscriptions.ts';
 import type { SharedGroup } from './shared-group.ts';
 import type { Subscription } from './subscription.ts';
 
 /** Filters that are not in the router's tree. */
 export interface OtherFilters {
-  match(topic: string, out: Interest[]): void;
+  match(topic: string, out: Subscribers[]): void;
 }
 
 const none: readonly never[] = [];
@@ -25,15 +25,15 @@ export class TopicMatch {
   plainQoS: PlainQoS = 2;
   /** Memory of the lists that do not belong to an `Interest`. */
   listBytes = 0;
-  readonly #filters: FilterTree<Interest>;
+  readonly #filters: FilterTree<Subscribers>;
   /** The interests from which the lists were built. */
-  #interests: Interest[] = [];
+  #interests: Subscribers[] = [];
   /** Empty between matches. It takes turns with `#interests`, so that a match allocates nothing. */
-  #spare: Interest[] = [];
+  #spare: Subscribers[] = [];
   /** The lists are exactly those of the tree's last match, and no subscription has changed since. */
   #isOfTree = false;
 
-  constructor(filters: FilterTree<Interest>) {
+  constructor(filters: FilterTree<Subscribers>) {
     this.#filters = filters;
   }
 
@@ -60,7 +60,7 @@ export class TopicMatch {
   }
 
   #buildLists(): void {
-    const interests = this.#interests;
+    const interests = this.#interests.map(interestOf);
     this.plainQoS = 2;
     this.groups = none;
     for (const { plainQoS, groups } of interests) {
@@ -81,11 +81,11 @@ export class TopicMatch {
   }
 }
 
-function areSame(one: readonly Interest[], other: readonly Interest[]): boolean {
+function areSame(one: readonly Subscribers[], other: readonly Subscribers[]): boolean {
   return one.length === other.length && one.every((interest, at) => interest === other[at]);
 }
 
 /** Empties a list but keeps its memory, which setting the length to 0 would free. */
-function empty(list: Interest[]): void {
+function empty(list: Subscribers[]): void {
   while (list.length > 0) list.pop();
 }

@@ -50,7 +50,8 @@ export class SessionTable {
     if (session.owner === owner) return;
     this.#count(session.owner, -1);
     this.#count(owner, 1);
-    session.owner = owner;
+    // A device's user name is often its client identifier, and then needs no string of its own.
+    session.owner = owner === session.clientId ? session.clientId : owner;
   }
 
   /** Creates a session. The client identifier must be unused. */
@@ -98,6 +99,7 @@ export class SessionTable {
       else if (will.delaySeconds < expirySeconds) will.publishIn(will.delaySeconds * 1000);
     }
     this.waitForExpiry(session, expirySeconds * 1000);
+    session.dropEmptyWindows();
     if (session.isDurable) void session.context.durability!.save(session);
   }
 

@@ -450,6 +450,13 @@ export class Session extends Deadline implements SharedReceiver, QueueOwner {
     this.advance();
   }
 
+  /** Frees the windows that an offline session does not need. */
+  dropEmptyWindows(): void {
+    // The window of a session in memory also knows the next packet identifier.
+    if (this.isDurable && this.inflightMessages === 0) this.#outbound = null;
+    if (this.#inbound?.size === 0) this.#inbound = null;
+  }
+
   /** Continues resending and sending, after an acknowledgement or a reconnect. */
   advance(): void {
     const { outlet } = this;

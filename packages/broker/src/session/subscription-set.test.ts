@@ -6,9 +6,9 @@ import type { Session } from './session.ts';
 import { SubscriptionSet } from './subscription-set.ts';
 
 test('keeps what a map would keep, in its order', () => {
-  const filters = fc.constantFrom('a', 'b', 'c/+');
+  const filters = fc.constantFrom(...'abcdefghijklmn', 'c/+');
   fc.assert(
-    fc.property(fc.array(fc.tuple(filters, fc.boolean())), steps => {
+    fc.property(fc.array(fc.tuple(filters, fc.boolean()), { size: 'medium' }), steps => {
       const set = new SubscriptionSet();
       const expected = new Map<string, Subscription>();
       for (const [filter, isWanted] of steps) {

@@ -1,54 +1,44 @@
-/** A session's subscriptions by filter. Most sessions have only one, which needs no map. */
+/** A session's subscriptions by filter. Most sessions have only a few, which need no map. */
 import type { Receiver } from '../routing/receiver.ts';
 import type { Subscription } from '../routing/subscription.ts';
 
-export class SubscriptionSet<Target extends Receiver = Receiver> {
-  /** The single subscription while `#table` is null. */
-  #only: Subscription<Target> | null;
-  /** Holds all subscriptions once a second one is added. */
-  #table: Map<string, Subscription<Target>> | null;
+/** A session with more subscriptions than this gets a map. */
+const listLengthMax = 8;
+const none: readonly never[] = [];
 
-  constructor() {
-    this.#only = null;
-    this.#table = null;
-  }
+export class SubscriptionSet<Target extends Receiver = Receiver> {
+  /** A list is replaced at each change, so it has no spare capacity and is safe to iterate. */
+  #all: readonly Subscription<Target>[] | Map<string, Subscription<Target>> = none;
 
   get size(): number {
-    if (this.#table !== null) return this.#table.size;
-    return this.#only === null ? 0 : 1;
+    return this.#all instanceof Map ? this.#all.size : this.#all.length;
   }
 
   get(filter: string): Subscription<Target> | undefined {
-    if (this.#table !== null) return this.#table.get(filter);
-    return this.#only?.filter === filter ? this.#only : undefined;
+    const all = this.#all;
+    return all instanceof Map ? all.get(filter) : all.find(one => one.filter === filter);
   }
 
   /** Adds a subscription with a new filter. */
   add(subscription: Subscription<Target>): void {
-    if (this.#table === null) {
-      if (this.#only === null) {
-        this.#only = subscription;
-        return;
-      }
-      this.#table = new Map([[this.#only.filter, this.#only]]);
-      this.#only = null;
-    }
-    this.#table.set(subscription.filter, subscription);
+    const all = this.#all;
+    if (all instanceof Map) all.set(subscription.filter, subscription);
+    else if (all.length < listLengthMax) this.#all = all.toSpliced(all.length, 0, subscription);
+    else this.#all = new Map([...all, subscription].map(one => [one.filter, one]));
   }
 
   delete({ filter }: Subscription<Target>): void {
-    if (this.#table !== null) this.#table.delete(filter);
-    else if (this.#only?.filter === filter) this.#only = null;
+    const all = this.#all;
+    if (all instanceof Map) all.delete(filter);
+    else this.#all = all.filter(one => one.filter !== filter).slice();
   }
 
   /** The subscriptions, oldest first. */
   values(): Iterable<Subscription<Target>> {
-    if (this.#table !== null) return this.#table.values();
-    return this.#only === null ? [] : [this.#only];
+    return this.#all.values();
   }
 
   clear(): void {
-    this.#only = null;
-    this.#table = null;
+    this.#all = none;
   }
 }

@@ -3,6 +3,8 @@
  * names the metric that counts it. The comments are also the help texts of the configuration.
  */
 
+import type { Metrics } from '../metrics/metrics.ts';
+
 export interface Limits {
   /** Open connections. Further ones are closed unanswered (`connectionsRefused`). */
   connectionsMax: number;
@@ -229,91 +231,86 @@ export interface Limits {
   closeGraceMs: number;
 }
 
-export const defaultLimits: Readonly<Limits> = Object.freeze({
-  connectionsMax: 1_000_000,
-  connectionsPerAddressMax: 0,
-  connectionsPerUsernameMax: 0,
-  connectsPerSecond: 0,
-  connectsPerSecondPerAddress: 0,
-  addressesMax: 65_536,
-  publishMessagesPerSecond: 0,
-  publishBytesPerSecond: 0,
-  subscribesPerSecond: 0,
-  rateBurstMs: 1000,
-  bansMax: 100_000,
-  flappingConnectsMax: 0,
-  flappingWindowSeconds: 60,
-  flappingBanSeconds: 300,
-  flappingClientsMax: 65_536,
-  connectTimeoutMs: 10_000,
-  packetBytesMax: 268_435_455 + 5,
-  payloadBytesMax: 268_435_455,
-  subscribeBytesMax: 1024 * 1024,
-  connectBytesMax: 262_144,
-  totalConnectBytesMax: 64 * 1024 * 1024,
-  authChallengesMax: 10,
-  hookTimeoutMs: 30_000,
-  receiveMaximum: 1024,
-  inflightMax: 1024,
-  topicAliasMaximum: 32,
-  outboundTopicAliasMaximum: 32,
-  maximumQoS: 2,
-  keepAliveMaxSeconds: 0,
-  sessionExpiryMaxSeconds: 0xffffffff,
-  sessionsMax: 1_000_000,
-  sessionsPerUsernameMax: 0,
-  subscriptionsPerSessionMax: 100_000,
-  wildcardSubscriptionsPerSessionMax: 100_000,
-  subscriptionsMax: 10_000_000,
-  filterBytesMax: 65_535,
-  attributeBytesMax: 4096,
-  topicBytesMax: 65_535,
-  willDelayMaxSeconds: 0xffffffff,
-  topicLevelsMax: 128,
-  queueMessagesMax: 100_000,
-  queueBytesMax: 64 * 1024 * 1024,
-  totalQueueMessagesMax: 10_000_000,
-  totalQueueBytesMax: 1024 * 1024 * 1024,
-  outboundBytesMax: 8 * 1024 * 1024,
-  totalOutboundBytesMax: 512 * 1024 * 1024,
-  slowClientTimeoutMs: 60_000,
-  loopDelayMaxMs: 1000,
-  memoryBytesMax: 0,
-  memoryBudgetBytes: 0,
-  retainedMessagesMax: 1_000_000,
-  retainedBytesMax: 1024 * 1024 * 1024,
-  sharedPublishersMax: 65_536,
-  routeCacheEntries: 65_536,
-  routeCacheBytesMax: 64 * 1024 * 1024,
-  closeGraceMs: 5_000,
-});
-
-const memoryBudgetBytesMin = 64 * 1024 ** 2;
-
-/** Limits that cannot change while the broker runs, because they size its tables. */
-export const fixedLimits: readonly (keyof Limits)[] = [
-  'memoryBudgetBytes',
-  'sharedPublishersMax',
-  'routeCacheEntries',
-  'routeCacheBytesMax',
+type LimitTrait = 'fixed' | 'optional' | 'divided';
+type LimitRow = readonly [
+  byDefault: number,
+  counter: keyof Metrics | null,
+  ...traits: LimitTrait[],
 ];
 
-/** Limits for which 0 means "no limit". */
-export const optionalLimits: readonly (keyof Limits)[] = [
-  'connectionsPerAddressMax',
-  'connectionsPerUsernameMax',
-  'connectsPerSecond',
-  'connectsPerSecondPerAddress',
-  'publishMessagesPerSecond',
-  'publishBytesPerSecond',
-  'subscribesPerSecond',
-  'flappingConnectsMax',
-  'hookTimeoutMs',
-  'keepAliveMaxSeconds',
-  'sessionsPerUsernameMax',
-  'slowClientTimeoutMs',
-  'loopDelayMaxMs',
-];
+const mib = 1024 ** 2;
+const memoryBudgetBytesMin = 64 * mib;
+
+const rows: Readonly<Record<keyof Limits, LimitRow>> = {
+  connectionsMax: [1_000_000, 'connectionsRefused', 'divided'],
+  connectionsPerAddressMax: [
+    0,
+
+    'connectionsRefusedAddress',
+    'optional',
+    'divided',
+  ],
+  connectionsPerUsernameMax: [
+    0,
+
+    'connectionsRefusedUsername',
+    'optional',
+    'divided',
+  ],
+  connectsPerSecond: [0, 'connectsRefusedRate', 'optional', 'divided'],
+  connectsPerSecondPerAddress: [0, 'connectsRefusedRate', 'optional', 'divided'],
+  addressesMax: [65_536, null],
+  publishMessagesPerSecond: [0, 'publishersPausedRate', 'optional'],
+  publishBytesPerSecond: [0, 'publishersPausedRate', 'optional'],
+  subscribesPerSecond: [0, 'publishersPausedRate', 'optional'],
+  rateBurstMs: [1000, null],
+  bansMax: [100_000, null],
+  flappingConnectsMax: [0, 'clientsFlapping', 'optional'],
+  flappingWindowSeconds: [60, null],
+  flappingBanSeconds: [300, null],
+  flappingClientsMax: [65_536, null],
+  connectTimeoutMs: [10_000, 'connectTimeouts'],
+  packetBytesMax: [268_435_460, 'packetsRefusedSize'],
+  payloadBytesMax: [268_435_455, null],
+  subscribeBytesMax: [mib, 'packetsRefusedSize'],
+  connectBytesMax: [262_144, 'packetsRefusedSize'],
+  totalConnectBytesMax: [64 * mib, 'connectsCut'],
+  authChallengesMax: [10, 'authChallengesExceeded'],
+  hookTimeoutMs: [30_000, 'hookTimeouts', 'optional'],
+  receiveMaximum: [1024, 'publishesRefusedInflight'],
+  inflightMax: [1024, null],
+  topicAliasMaximum: [32, 'publishesRefusedAlias'],
+  outboundTopicAliasMaximum: [32, null],
+  maximumQoS: [2, 'publishesRefusedQoS'],
+  keepAliveMaxSeconds: [0, null, 'optional'],
+  sessionExpiryMaxSeconds: [0xffffffff, null],
+  sessionsMax: [1_000_000, 'sessionsRefused', 'divided'],
+  sessionsPerUsernameMax: [0, 'sessionsRefused', 'optional', 'divided'],
+  subscriptionsPerSessionMax: [100_000, 'subscriptionsRefused'],
+  wildcardSubscriptionsPerSessionMax: [100_000, 'subscriptionsRefused'],
+  subscriptionsMax: [10_000_000, 'subscriptionsRefused', 'divided'],
+  filterBytesMax: [65_535, 'subscriptionsRefused'],
+  attributeBytesMax: [4096, 'attributesRefused'],
+  topicBytesMax: [65_535, 'publishesRefusedTopic'],
+  willDelayMaxSeconds: [0xffffffff, null],
+  topicLevelsMax: [128, 'publishesRefusedTopic'],
+  queueMessagesMax: [100_000, 'messagesDroppedQueueFull'],
+  queueBytesMax: [64 * mib, 'messagesDroppedQueueFull'],
+  totalQueueMessagesMax: [10_000_000, 'messagesDroppedQueueFull', 'divided'],
+  totalQueueBytesMax: [1024 * mib, 'messagesDroppedQueueFull', 'divided'],
+  outboundBytesMax: [8 * mib, 'messagesDroppedSlowClient'],
+  totalOutboundBytesMax: [512 * mib, 'messagesDroppedSlowClient', 'divided'],
+  slowClientTimeoutMs: [60_000, 'slowClientsDisconnected', 'optional'],
+  loopDelayMaxMs: [1000, 'connectsRefusedBusy', 'optional'],
+  memoryBytesMax: [0, 'connectsRefusedBusy', 'divided'],
+  memoryBudgetBytes: [0, null, 'fixed', 'divided'],
+  retainedMessagesMax: [1_000_000, 'retainedRefused', 'divided'],
+  retainedBytesMax: [1024 * mib, 'retainedRefused', 'divided'],
+  sharedPublishersMax: [65_536, null, 'fixed'],
+  routeCacheEntries: [65_536, null, 'fixed'],
+  routeCacheBytesMax: [64 * mib, null, 'fixed', 'divided'],
+  closeGraceMs: [5_000, null],
+};
 
 /** Allowed range of each limit: [min, max]. */
 export const limitRanges: { readonly [key in keyof Limits]: readonly [number, number] } = {
@@ -375,6 +372,27 @@ export const limitRanges: { readonly [key in keyof Limits]: readonly [number, nu
   closeGraceMs: [0, 3_600_000],
 };
 
+const names = Object.keys(rows) as (keyof Limits)[];
+
+export const defaultLimits: Readonly<Limits> = Object.freeze(column(0) as Limits);
+/** The metric that counts how often each limit was hit. */
+export const limitCounters: Readonly<Record<keyof Limits, keyof Metrics | null>> = column(1);
+/** Limits that cannot change while the broker runs, because they size its tables. */
+export const fixedLimits: readonly (keyof Limits)[] = withTrait('fixed');
+/** Limits for which 0 means "no limit". */
+export const optionalLimits: readonly (keyof Limits)[] = withTrait('optional');
+/** Limits that count across sessions, so that homes on threads each enforce an equal part. */
+export const brokerWideLimits: readonly (keyof Limits)[] = withTrait('divided');
+
+function column<At extends number>(at: At): Record<keyof Limits, LimitRow[At]> {
+  const cells = names.map(name => [name, rows[name][at]]);
+  return Object.fromEntries(cells);
+}
+
+function withTrait(trait: LimitTrait): (keyof Limits)[] {
+  return names.filter(name => rows[name].includes(trait));
+}
+
 /**
  * Merges `given` into the defaults.
  * @throws RangeError for an unknown name or a value out of range
@@ -398,4 +416,12 @@ export function resolveLimits(given: Partial<Limits>): Limits {
     );
   }
   return limits;
+}
+
+/** Whether a topic is within `topicBytesMax` and `topicLevelsMax`. */
+export function fitsTopicLimits(topic: string, { topicBytesMax, topicLevelsMax }: Limits): boolean {
+  return (
+    Buffer.byteLength(topic) <= topicBytesMax &&
+    (topic.length < topicLevelsMax || topic.split('/').length <= topicLevelsMax)
+  );
 }

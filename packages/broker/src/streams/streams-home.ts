@@ -3,7 +3,7 @@
  * also keeps the messages. A broker without streams and queues runs no timer for them.
  */
 import { isDeepStrictEqual } from 'node:util';
-import type { Timer } from '@godwit/runtime';
+import { Serializer, type Timer } from '@godwit/runtime';
 import { settleMarks } from '../durable/settle-marks.ts';
 import { settingsFormat } from '../format/session-record.ts';
 import type { MeshHome } from '../mesh/mesh-home.ts';
@@ -31,8 +31,7 @@ export class StreamsHome {
   /** The definitions for the start; null once the broker has started. */
   #initial: StreamDefinitions | null;
   readonly #reauthorize: () => Promise<unknown>;
-  /** The latest change. Changes run one at a time. */
-  #latest: Promise<unknown> = Promise.resolve();
+  readonly #changes = new Serializer();
   #timer: Timer | null = null;
   #isStopped = false;
 
@@ -74,7 +73,7 @@ export class StreamsHome {
   restore(): Promise<void> {
     const definitions = this.#initial ?? {};
     this.#initial = null;
-    return this.#inTurn(() => this.#apply(definitions));
+    return this.#changes.run(() => this.#apply(definitions));
   }
 
   /** Hands out no more messages, so that a closing broker's clients can finish theirs. */
@@ -110,7 +109,7 @@ export class StreamsHome {
       this.#initial = definitions;
       return;
     }
-    await this.#inTurn(async () => {
+    await this.#changes.run(async () => {
       const before = this.feeds?.definitions ?? {};
       if (isDeepStrictEqual(before, definitions)) return;
       const isStale = filtersOf(before) !== filtersOf(definitions);
@@ -156,12 +155,6 @@ export class StreamsHome {
     return this.#mesh!.status().peers.some(({ name, isLinked }) => name === home && isLinked);
   }
 
-  #inTurn<T>(change: () => Promise<T>): Promise<T> {
-    const changed = this.#latest.then(change);
-    this.#latest = changed.catch(() => {});
-    return changed;
-  }
-
   #streamCalls(readers: ReaderTable): Streams {
     const { clock } = this.#context;
     const streamStore = this.#streamStore;
@@ -177,7 +170,8 @@ export class StreamsHome {
       series: async (name, query) => series(await flushed(name), clock, query),
       replay: async (name, reader, range) =>
         replay(await flushed(name), clock, readers.get(reader), range),
-      remove: name => this.#inTurn(async () => this.#remove('stream', name, named(name).options)),
+      remove: name =>
+        this.#changes.run(async () => this.#remove('stream', name, named(name).options)),
     };
   }
 
@@ -195,13 +189,14 @@ export class StreamsHome {
           offset === undefined ? named(name).purge() : named(name).delete(offset),
         ),
       clearDeadLetters: (name, offset) => this.#durably(() => named(name).dead.clear(offset)),
-      remove: name => this.#inTurn(async () => this.#remove('queue', name, named(name).settings)),
+      remove: name =>
+        this.#changes.run(async () => this.#remove('queue', name, named(name).settings)),
     };
   }
 
   /** Runs an operator's change, and resolves when no crash can undo it. */
   #durably(change: () => number | Promise<number>): Promise<number> {
-    return this.#inTurn(async () => {
+    return this.#changes.run(async () => {
       const count = await change();
       await new Promise<void>(go => settleMarks(this.#context.durability!.engine.accepts, go));
       return count;

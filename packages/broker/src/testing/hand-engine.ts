@@ -111,6 +111,7 @@ class HandLog implements AcceptLog {
       const holders = visitor.entry(at, bytes);
       if (holders > 0) this.held.set(at, { bytes, holders });
     }
+    for (const [key, bytes] of this.#medium.marks) visitor.earlyMark?.(key, bytes);
     for (const [key, bytes] of this.#medium.marks) visitor.mark(key, bytes);
     this.isLoaded = true;
   }

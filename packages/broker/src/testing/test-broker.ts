@@ -44,7 +44,11 @@ export function testBroker(
   const memoryBytes = options.memoryBytes ?? ((): number => 0);
   const random = new SeededRandom(1);
   const broker = new Broker({ ...options, memoryBytes, engine, clock, random });
-  if (engine !== undefined) void broker.start();
+  if (engine !== undefined) {
+    const started = broker.start();
+    // A test may await the start, but the data must be loaded only once.
+    broker.start = () => started;
+  }
   network.listen('broker', stream => broker.accept(stream));
   const client = (version: ProtocolVersion = 5): RawClient =>
     new RawClient(network.connect('broker'), { clock, version });

@@ -54,9 +54,10 @@ suite('options of the connection', () => {
     equal(readUrl('mqtts://h/a').server, 'mqtts://h');
     const webSocket = readUrl('wss://me@h:7/a/b?c');
     deepEqual([webSocket.server, webSocket.topic], ['wss://h:7/a/b?c', undefined]);
-    for (const bad of ['host/topic', 'http://h/t', 'mqtt:///t', 'mqtt://%zz@h/t', 'ws:///a']) {
+    for (const bad of ['host/topic', 'http://h/t', 'mqtt:///t', 'ws:///a']) {
       throws(() => readUrl(bad), /Expected mqtt:/, bad);
     }
+    throws(() => readUrl('mqtt://%zz@h/t'), /write "%" in a user name or password as %25/);
     throws(() => parse('-L', 'mqtt://h/t', '-p', '1'), /leave out -p and --unix/);
   });
 

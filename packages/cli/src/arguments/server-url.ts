@@ -1,4 +1,6 @@
 /** `-L`: server, credentials and topic in one URL. */
+
+import { urlCredentials } from '@godwit/runtime';
 import { InvalidArgumentError } from 'commander';
 
 export interface ServerUrl {
@@ -27,17 +29,7 @@ export function readUrl(text: string): ServerUrl {
   const { protocol, host, username, password, pathname, search } = new URL(server);
   return {
     server: `${protocol}//${host}${isWebSocket ? pathname + search : ''}`,
-    username: decoded(username),
-    password: decoded(password),
+    ...urlCredentials({ username, password }, InvalidArgumentError),
     topic: topic === '' ? undefined : topic,
   };
-}
-
-function decoded(part: string): string | undefined {
-  if (part === '') return undefined;
-  try {
-    return decodeURIComponent(part);
-  } catch {
-    throw new InvalidArgumentError(`${expected} Write % in a name or password as %25.`);
-  }
 }

@@ -1,12 +1,12 @@
 /** `godwit cluster try`: a whole cluster on this machine, until Ctrl-C. Its data is then removed. */
 import { mkdir, mkdtemp } from 'node:fs/promises';
-import { homedir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import type { ClusterStatus } from '@godwit/admin';
 import { firstShareMap, homeOf } from '@godwit/broker';
 import { systemClock } from '@godwit/runtime';
 import { rm } from '@godwit/runtime/held-files';
+import { homeFolder } from '@godwit/runtime/home-path';
 import { table } from '../ctl/table.ts';
 import { ExitCode } from '../exit-code.ts';
 import { onStopSignals } from '../stop-signals.ts';
@@ -31,7 +31,7 @@ interface Running extends TrialMachine {
 export async function tryCluster(wanted: Ports & { readonly homes: number }): Promise<number> {
   const natsServer = findNatsServer();
   // Not the temporary folder: nodes refuse log servers that keep their data there.
-  const cache = process.env.XDG_CACHE_HOME || join(homedir(), '.cache');
+  const cache = process.env.XDG_CACHE_HOME || join(homeFolder(), '.cache');
   await mkdir(cache, { recursive: true });
   const folder = await mkdtemp(join(cache, 'godwit-cluster-'));
   const ending = new AbortController();

@@ -1,5 +1,5 @@
 /** `godwit config`: checks, prints and compares configurations without starting a server. */
-import { systemClock } from '@godwit/runtime';
+import { systemClock, urlCredentials } from '@godwit/runtime';
 import {
   type Config,
   type ConfigChange,
@@ -93,6 +93,11 @@ async function check([file]: readonly (string | undefined)[], values: Values): P
     const { remoteWarnings } = await import('@godwit/flows');
     for (const warning of remoteWarnings(name, remote))
       process.stderr.write(`warning: ${warning}\n`);
+  }
+  try {
+    if (config.sys.alarmWebhook !== undefined) urlCredentials(new URL(config.sys.alarmWebhook));
+  } catch (error) {
+    process.stderr.write(`warning: sys.alarmWebhook cannot be used: ${(error as Error).message}\n`);
   }
   const certificates = configuredCertificates(config);
   let verdict = (await checkDatabases(config))

@@ -15,7 +15,7 @@ import { Command } from 'commander';
 import { append } from '../arguments/append.ts';
 import { integer } from '../arguments/numbers.ts';
 import type { CliCommand } from '../cli-command.ts';
-import { reportToContainer } from '../container.ts';
+import { markStarting, reportToContainer } from '../container.ts';
 import { adminPorts } from '../ctl/admin-ports.ts';
 import { ExitCode } from '../exit-code.ts';
 import { errorOutput } from '../journal.ts';
@@ -39,8 +39,6 @@ interface Values {
 
 const [{ host, port }] = defaultConfig.listeners;
 const [adminPort] = adminPorts;
-/** The time that the unit allows for loading the data. A wait for the clock must not use it up. */
-const loadMsMax = 300_000;
 const ignoredFileText =
   'godwit serve: ignoring godwit.toml in this folder; to use it, add -c godwit.toml\n';
 
@@ -92,6 +90,7 @@ function sourcesOf(values: Values): ConfigSources {
 }
 
 async function serve(values: Values): Promise<number> {
+  markStarting();
   const file = values.config;
   const stopped = Promise.withResolvers<void>();
   // A SIGHUP during the start may announce files that changed after they were read.
@@ -109,7 +108,9 @@ async function serve(values: Values): Promise<number> {
     log?.warn('cannot tell the service manager', { error: error.message }),
   );
   const hasTime = dataDir === undefined || (await waitForClock(manager));
-  const server = await start(loaded, file).catch(error => {
+  manager.starting('starting');
+  const server = await start(loaded, file).catch(async error => {
+    await manager.close();
     throw withDataAdvice(error, dataDir);
   });
   log = server.log;
@@ -159,7 +160,7 @@ function waitForClock(manager: ServiceManager): Promise<boolean> {
   return waitForTime(systemClock, msMax => {
     const status = `waiting up to ${Math.ceil(msMax / 1000)} s for the system clock to be set`;
     process.stderr.write(`godwit serve: ${status}\n`);
-    manager.starting(status, msMax + loadMsMax);
+    manager.starting(status);
   });
 }
 

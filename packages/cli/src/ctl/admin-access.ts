@@ -2,12 +2,13 @@
  * Decides which admin listener a command talks to, and with which credentials. Flags come first,
  * then variables, then what `godwit ctl login` has remembered, then a broker on this machine.
  */
-import { mkdirSync, writeFileSync } from 'node:fs';
-import { homedir } from 'node:os';
+import { mkdirSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { renameSync, rmSync } from '@godwit/runtime/held-files';
+import { rmSync } from '@godwit/runtime/held-files';
+import { homeFolder } from '@godwit/runtime/home-path';
 import { readTextFile, whyUnreadable } from '@godwit/runtime/text-file';
 import type { Command } from 'commander';
+import { replaceFile } from '../service-user/ownership.ts';
 import { UsageError } from '../usage-error.ts';
 import { adminPorts } from './admin-ports.ts';
 
@@ -89,28 +90,25 @@ export async function findLocalBroker(ports: readonly number[] = adminPorts): Pr
 }
 
 function loginFile(): string {
-  return join(process.env.XDG_CONFIG_HOME || join(homedir(), '.config'), 'godwit/login.json');
+  return join(process.env.XDG_CONFIG_HOME || join(homeFolder(), '.config'), 'godwit/login.json');
 }
 
 export function readRemembered(): Remembered | undefined {
-  const file = loginFile();
   try {
-    const found = JSON.parse(readTextFile(file));
+    const found = JSON.parse(readTextFile(loginFile()));
     if (URL.canParse(found.url)) return found;
   } catch (error) {
     // In a container, the home folder may be missing or somebody else's.
     if ((error as NodeJS.ErrnoException).code !== undefined) return undefined;
   }
-  throw new UsageError(`${file} is damaged; "godwit ctl logout" removes it`);
+  throw new UsageError(`${loginFile()} is damaged; "godwit ctl logout" removes it`);
 }
 
 /** Writes the login file, which only its owner can read. @returns its path */
 export function remember(login: Remembered): string {
   const file = loginFile();
-  const next = `${file}.${process.pid}`;
   mkdirSync(dirname(file), { recursive: true, mode: 0o700 });
-  writeFileSync(next, `${JSON.stringify(login, null, 2)}\n`, { mode: 0o600 });
-  renameSync(next, file);
+  replaceFile(file, `${JSON.stringify(login, null, 2)}\n`, { uid: -1, gid: -1, mode: 0o600 });
   return file;
 }
 

@@ -115,9 +115,15 @@ export class AdminClient {
   }
 
   /** @returns the API's answer, or undefined if it has no content. Rejects with the API's error. */
-  async call(method: string, path: string, query: Query = {}, body?: object): Promise<unknown> {
+  /** @returns the route's answer, whose type the caller names */
+  async call<Answer = unknown>(
+    method: string,
+    path: string,
+    query: Query = {},
+    body?: object,
+  ): Promise<Answer> {
     const response = await this.#fetch(method, prefix + path, { query, body });
-    return response.status === 204 ? undefined : await response.json();
+    return (response.status === 204 ? undefined : await response.json()) as Answer;
   }
 
   /** Yields each event's data until the stream ends or `signal` aborts. */

@@ -114,7 +114,7 @@ async function checkUser(api: AdminClient, name: string): Promise<void> {
 
 /** Names the lines that the broker's configuration lacks for such certificates. */
 async function warnOfSettings(api: AdminClient, name: string, ca: string): Promise<void> {
-  const { logins = [] } = (await api.call('GET', `${userPath(name)}/rights`)) as UserRights;
+  const { logins = [] } = await api.call<UserRights>('GET', `${userPath(name)}/rights`);
   const login = logins.find(({ type }) => type === 'certificate');
   // A login with only the scope `access` cannot read the configuration.
   const config = (await api.call('GET', '/config').catch(() => undefined)) as Config | undefined;

@@ -1,5 +1,6 @@
 /** The `ctl` commands for clients and sessions. */
 
+import type { SessionAnswer } from '@godwit/admin';
 import { UsageError } from '../usage-error.ts';
 import type { Query } from './admin-client.ts';
 import {
@@ -152,7 +153,7 @@ export const clientCommands: readonly CtlCommand[] = [
       );
       const remove = async (id: string): Promise<boolean> => {
         // The client may have returned while the question was open.
-        if (((await api.call('GET', clientPath(id))) as Row).isConnected) return false;
+        if ((await api.call<SessionAnswer>('GET', clientPath(id))).isConnected) return false;
         await api.call('DELETE', clientPath(id));
         return true;
       };

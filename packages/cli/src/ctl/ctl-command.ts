@@ -69,7 +69,7 @@ export async function readList(
   query: Query,
   { all }: CtlValues,
 ): Promise<RowPage> {
-  if (all === undefined) return (await api.call('GET', path, query)) as RowPage;
+  if (all === undefined) return await api.call<RowPage>('GET', path, query);
   const hasCursor = query.sort === undefined && !withoutCursor.includes(path);
   const items: Row[] = [];
   const missing = new Set<number>();

@@ -1,5 +1,5 @@
 /** Draining a broker, or one node of a cluster, before maintenance. */
-import type { ClusterStatus } from '@godwit/admin';
+import type { ClusterStatus, DrainAnswer } from '@godwit/admin';
 import { systemClock } from '@godwit/runtime';
 import { UsageError } from '../usage-error.ts';
 import type { AdminClient } from './admin-client.ts';
@@ -16,17 +16,10 @@ import {
 const pollMs = 1_000;
 const nodeOption = option('--node <name>', 'the node, in a cluster');
 
-interface DrainState {
-  readonly node: string | null;
-  readonly isDraining: boolean;
-  readonly clients: number;
-  readonly pending: number;
-}
-
 /** Prints the progress until no client is left to disconnect at `node`, or at any node. */
-export async function followDrain(api: AdminClient, node?: string): Promise<DrainState[]> {
+export async function followDrain(api: AdminClient, node?: string): Promise<DrainAnswer[]> {
   for (;;) {
-    const { items } = (await api.call('GET', '/drain')) as { items: DrainState[] };
+    const { items } = await api.call<{ items: DrainAnswer[] }>('GET', '/drain');
     const states = items.filter(item => node === undefined || item.node === node);
     const pending = states.reduce((sum, state) => sum + state.pending, 0);
     if (pending === 0) return states;
@@ -38,7 +31,7 @@ export async function followDrain(api: AdminClient, node?: string): Promise<Drai
 /** A drain empties a node's ports, but its homes also have clients at the other nodes. */
 async function homesNote(api: AdminClient, node: string | undefined): Promise<string> {
   if (node === undefined) return '';
-  const { nodes } = (await api.call('GET', '/cluster')) as ClusterStatus;
+  const { nodes } = await api.call<ClusterStatus>('GET', '/cluster');
   if (!nodes.some(({ name, role }) => name === node && role === 'home')) return '';
   return `\nNode ${node} still runs a home. Stopping the node hands it over, and that home's clients reconnect once.`;
 }

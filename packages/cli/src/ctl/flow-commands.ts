@@ -23,7 +23,7 @@ const act: CtlCommand['run'] = async (api, [name, action], values): Promise<void
   if (action === 'replay') return await replayInto(api, name, values);
   const flowPath = `/flows/${encodeURIComponent(name)}`;
   if (action === undefined) {
-    const answer = (await api.call('GET', flowPath)) as Row;
+    const answer = await api.call<Row>('GET', flowPath);
     return print(json === undefined ? { ...answer, samples: undefined } : answer);
   }
   const found = actions.get(action);
@@ -33,11 +33,11 @@ const act: CtlCommand['run'] = async (api, [name, action], values): Promise<void
     );
   }
   const [method, path, words] = found;
-  const answer = (await api.call(method, flowPath + path)) as {
+  const answer = await api.call<{
     count?: number;
     warning?: string;
     changes?: unknown;
-  };
+  }>(method, flowPath + path);
   if (json !== undefined) return print(answer);
   if (answer.warning) process.stderr.write(`${answer.warning}\n`);
   if (answer.changes) return say('stopped; its messages stay until you remove it again');
@@ -50,7 +50,7 @@ export const flowCommands: readonly CtlCommand[] = [
     summary: 'lists the flows; "continue" or "new" starts the flows of copied data',
     async run(api, [decision], { json }) {
       if (decision !== undefined) await api.call('POST', '/flows/copy', {}, { decision });
-      const answer = (await api.call('GET', '/flows')) as { isCopy: boolean; items: FlowInfo[] };
+      const answer = await api.call<{ isCopy: boolean; items: FlowInfo[] }>('GET', '/flows');
       if (json !== undefined) print(answer);
       else process.stdout.write(table(answer.items.map(rowOf), columns));
       for (const { name, stuck, skippedRows, counts } of json === undefined ? answer.items : []) {
@@ -91,7 +91,7 @@ export const flowCommands: readonly CtlCommand[] = [
       const { json, limit = '100', queue } = values;
       if (queue !== undefined) return await printDeadJobs(api, String(queue), values);
       const query = { limit: String(limit), ...(flow !== undefined && { flow }) };
-      const answer = (await api.call('GET', '/dead-letters', query)) as { items: Row[] };
+      const answer = await api.call<{ items: Row[] }>('GET', '/dead-letters', query);
       const rows = answer.items.map(item => ({
         ...item,
         time: new Date(Number(item.atMs)).toISOString(),

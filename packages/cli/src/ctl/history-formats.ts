@@ -1,13 +1,8 @@
 /** The ways in which `godwit ctl history` prints messages. */
+import type { MessageAnswer } from '@godwit/admin';
 
 /** A message as the API shows it. */
-export interface HistoryItem {
-  readonly offset: number;
-  readonly atMs: number;
-  readonly topic: string;
-  readonly payload: string;
-  readonly encoding: 'utf8' | 'base64';
-}
+export type HistoryItem = Pick<MessageAnswer, 'offset' | 'atMs' | 'topic' | 'payload' | 'encoding'>;
 
 export interface HistoryFormat {
   readonly heading: string;

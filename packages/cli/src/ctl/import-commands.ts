@@ -64,7 +64,7 @@ export const importCommands: readonly CtlCommand[] = [
     usage: 'export-users',
     summary: 'prints the stored users as CSV, without passwords and rules',
     async run(api, _, { json }) {
-      const answer = (await api.call('GET', '/users-csv')) as { csv: string };
+      const answer = await api.call<{ csv: string }>('GET', '/users-csv');
       if (json) print(answer);
       else process.stdout.write(answer.csv);
     },

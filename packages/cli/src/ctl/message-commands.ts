@@ -34,7 +34,7 @@ export const messageCommands: readonly CtlCommand[] = [
     usage: 'message <topic>',
     summary: 'the payload of a retained message, as it is; --json: all of it',
     async run(api, [topic], { json }) {
-      const message = (await api.call('GET', '/retained/message', { topic })) as Row;
+      const message = await api.call<Row>('GET', '/retained/message', { topic });
       if (json !== undefined) print(message);
       else process.stdout.write(Buffer.from(String(message.payloadBase64), 'base64'));
     },
@@ -52,7 +52,7 @@ export const messageCommands: readonly CtlCommand[] = [
       const { items } = await readList(api, '/retained', { filter }, { all: true });
       const names = items.map(({ topic }) => String(topic));
       const removeMatching = async (): Promise<number> =>
-        Number(((await api.call('DELETE', '/retained', { filter })) as Row).removed);
+        Number((await api.call<Row>('DELETE', '/retained', { filter })).removed);
       await removeMany({ what: 'retained messages', names, remove, removeMatching }, values);
     },
   },

@@ -1,4 +1,6 @@
 /** `godwit ctl presence`: lists the retained records below `$presence/`. */
+
+import type { StatusAnswer } from '@godwit/admin';
 import type { PresenceRecord } from '@godwit/broker';
 import { ApiError } from './admin-client.ts';
 import { type CtlCommand, option, print, readList } from './ctl-command.ts';
@@ -10,7 +12,7 @@ export const presenceCommand: CtlCommand = {
   options: [option('--offline', 'only the clients that are away')],
   async run(api, [prefix = ''], { offline, json }) {
     // The API already answers during recovery, when only some of the records are loaded.
-    const { phase } = (await api.call('GET', '/status')) as Row;
+    const { phase } = await api.call<StatusAnswer>('GET', '/status');
     if (phase === 'starting')
       throw new ApiError(503, 'the server is still loading its data; try again');
     const query = { filter: '$presence/#', payloads: 'true' };

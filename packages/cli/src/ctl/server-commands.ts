@@ -1,5 +1,5 @@
 /** The `ctl` commands for the server's status, configuration and audit log. */
-import type { AuditEntry, Sample } from '@godwit/admin';
+import type { AuditEntry, ConfigReport, MetricAnswer, Sample } from '@godwit/admin';
 import { auditLine } from '@godwit/admin/wording';
 import { ExitCode } from '../exit-code.ts';
 import { UsageError } from '../usage-error.ts';
@@ -16,27 +16,8 @@ import {
 } from './ctl-command.ts';
 import { type Row, table } from './table.ts';
 
-interface Report {
-  readonly issues: readonly { readonly place: string; readonly message: string }[];
-  readonly changes: readonly {
-    readonly key: string;
-    readonly before: unknown;
-    readonly after: unknown;
-    readonly isLive: boolean;
-  }[];
-}
-
-interface Metric {
-  readonly name: string;
-  readonly values: readonly {
-    readonly labels: Readonly<Record<string, string>>;
-    readonly value: number;
-  }[];
-  readonly histogram: { readonly count: number; readonly sum: number } | null;
-}
-
 /** The table rows of a metric. A histogram is shown as its mean. */
-function rowsOf({ name, values, histogram }: Metric): Row[] {
+function rowsOf({ name, values, histogram }: MetricAnswer): Row[] {
   if (histogram !== null) {
     const { count, sum } = histogram;
     return [{ name, labels: `${count} times`, value: count === 0 ? null : sum / count }];
@@ -52,7 +33,7 @@ const reading = (usage: string, method: string, summary: string): CtlCommand => 
   usage,
   summary,
   async run(api, _, { json }: CtlValues) {
-    const report = (await api.call(method, `/config/${usage}`)) as Report;
+    const report = await api.call<ConfigReport>(method, `/config/${usage}`);
     if (json !== undefined) print(report);
     else {
       for (const { place, message } of report.issues) say(`${place}: ${message}`);
@@ -74,7 +55,7 @@ export const serverCommands: readonly CtlCommand[] = [
     summary: 'server status, with the current alarms',
     async run(api) {
       const status = (await api.call('GET', '/status')) as object;
-      const { items } = (await api.call('GET', '/alarms')) as { readonly items: unknown };
+      const { items } = await api.call<{ readonly items: unknown }>('GET', '/alarms');
       print({ ...status, alarms: items });
     },
   },
@@ -115,7 +96,7 @@ export const serverCommands: readonly CtlCommand[] = [
     usage: 'metrics',
     summary: 'all metrics, one per line',
     async run(api, _, { json }) {
-      const answer = (await api.call('GET', '/metrics')) as { readonly items: readonly Metric[] };
+      const answer = await api.call<{ readonly items: readonly MetricAnswer[] }>('GET', '/metrics');
       if (json !== undefined) print(answer);
       else process.stdout.write(table(answer.items.flatMap(rowsOf), ['name', 'labels', 'value']));
     },

@@ -1,9 +1,9 @@
 /** The `ctl` commands for stored settings: rule sets, and all kinds as one TOML file. */
 import type {
-  RuleImpact,
+  MeAnswer,
   SettingDocument,
   SettingName,
-  SettingOutcome,
+  SettingsAnswer,
   StoredSetting,
 } from '@godwit/admin';
 import type { SettingInFile } from '@godwit/server/config';
@@ -12,12 +12,6 @@ import { type AdminClient, ApiError } from './admin-client.ts';
 import { type CtlCommand, type CtlValues, listing, option, print, say } from './ctl-command.ts';
 import { inputText } from './input-text.ts';
 import { pathSegment } from './path-segment.ts';
-
-interface Outcome {
-  readonly changes: readonly SettingOutcome[];
-  readonly impact?: RuleImpact;
-  readonly warnings?: readonly string[];
-}
 
 const dryRun = option('--dry-run', 'only show what would change, and who would lose rights');
 const shownClientsMax = 10;
@@ -69,7 +63,7 @@ export const settingCommands: readonly CtlCommand[] = [
     usage: 'rule-set <name>',
     summary: 'prints a rule set as TOML, to edit and apply',
     async run(api, [name], { json }) {
-      const found = (await api.call('GET', ruleSetPath(name))) as StoredSetting;
+      const found = await api.call<StoredSetting>('GET', ruleSetPath(name));
       if (json !== undefined) return print(found);
       process.stdout.write((await loadToml()).settingsToml([{ ...found, kind: 'rule-sets' }]));
     },
@@ -80,7 +74,7 @@ export const settingCommands: readonly CtlCommand[] = [
     options: [dryRun],
     async run(api, [name], values) {
       const query = { dryRun: values.dryRun && 'true' };
-      const outcome = (await api.call('DELETE', ruleSetPath(name), query)) as Outcome;
+      const outcome = await api.call<SettingsAnswer>('DELETE', ruleSetPath(name), query);
       if (values.json !== undefined) print(outcome);
       else sayImpact(outcome);
     },
@@ -103,10 +97,10 @@ async function apply(api: AdminClient, file: string, values: CtlValues): Promise
     const { kind, name, document } = one;
     return { kind, name, document, ifMatch: stored.get(keyOf(one))?.etag ?? null };
   });
-  const send = (dryRun: boolean): Promise<Outcome> =>
-    (api.call('POST', '/settings', { dryRun: `${dryRun}` }, { items }) as Promise<Outcome>).catch(
-      error => Promise.reject(withLines(error, inFile)),
-    );
+  const send = (dryRun: boolean): Promise<SettingsAnswer> =>
+    (
+      api.call('POST', '/settings', { dryRun: `${dryRun}` }, { items }) as Promise<SettingsAnswer>
+    ).catch(error => Promise.reject(withLines(error, inFile)));
   const tried = await send(true);
   if (values.json !== undefined) return print(values.dryRun ? tried : await send(false));
   const changes = tried.changes.filter(({ action }) => action !== 'unchanged');
@@ -124,11 +118,11 @@ async function apply(api: AdminClient, file: string, values: CtlValues): Promise
 }
 
 async function storedSettings(api: AdminClient): Promise<readonly StoredSetting[]> {
-  return ((await api.call('GET', '/settings')) as { items: StoredSetting[] }).items;
+  return (await api.call<{ items: StoredSetting[] }>('GET', '/settings')).items;
 }
 
 async function mayWrite(api: AdminClient): Promise<boolean> {
-  return ((await api.call('GET', '/me')) as { scopes: string[] }).scopes.includes('write');
+  return (await api.call<MeAnswer>('GET', '/me')).scopes.includes('write');
 }
 
 /** Gives the server's complaints their lines in the file. */
@@ -155,7 +149,7 @@ function differences(before: SettingDocument = {}, after: SettingDocument = {}):
   ].map(line => printable(line.replace(/^(.{4}headers: ).*/s, '$1(hidden)')));
 }
 
-function sayImpact({ impact }: Outcome): void {
+function sayImpact({ impact }: SettingsAnswer): void {
   if (impact === undefined) return;
   const { affected, disconnected, clients } = impact;
   if (affected === 0) say('no connected client loses a right that it uses');

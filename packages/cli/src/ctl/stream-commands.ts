@@ -94,7 +94,7 @@ export async function actOnQueue(
   [method, path, words]: readonly [string, string, string],
   { json }: CtlValues,
 ): Promise<void> {
-  const answer = (await api.call(method, `/queues/${encodeURIComponent(name)}/${path}`)) as Row;
+  const answer = await api.call<Row>(method, `/queues/${encodeURIComponent(name)}/${path}`);
   if (json === undefined) say(`${words}: ${answer.count}`);
   else print(answer);
 }
@@ -138,9 +138,9 @@ async function printJobs(
   values: CtlValues,
   more: readonly string[],
 ): Promise<void> {
-  const answer = (await api.call('GET', path, { limit: String(values.limit ?? 100) })) as {
+  const answer = await api.call<{
     items: Row[];
-  };
+  }>('GET', path, { limit: String(values.limit ?? 100) });
   const rows = answer.items.map(item => ({
     ...item,
     number: item.offset,
@@ -162,7 +162,7 @@ export async function replayInto(api: AdminClient, flow: string, values: CtlValu
   let count = 0;
   let hasWaited = false;
   for (let cursor: string | null | undefined; cursor !== null; ) {
-    const step = (await api.call('POST', path, {}, { stream, from, to, cursor })) as Replayed;
+    const step = await api.call<Replayed>('POST', path, {}, { stream, from, to, cursor });
     count += step.count;
     cursor = step.next;
     if (!step.isFull) continue;
@@ -181,7 +181,7 @@ function removal(kind: 'stream' | 'queue', summary: string): CtlCommand {
     alias: `${kind}-remove`,
     summary,
     async run(api, [name], { json }) {
-      const answer = (await api.call('DELETE', `/${kind}s/${encodeURIComponent(name)}`)) as Row;
+      const answer = await api.call<Row>('DELETE', `/${kind}s/${encodeURIComponent(name)}`);
       if (json !== undefined) print(answer);
       else if (answer.state === 'deleted') say('deleted');
       else say('stopped; run this command again to delete its messages');
@@ -203,10 +203,10 @@ async function printHistory(api: AdminClient, filter: string, values: CtlValues)
   const order = values.newestFirst === undefined ? 'oldest' : 'newest';
   for (let cursor: string | null | undefined; cursor !== null && left > 0; ) {
     const query = { filter, from, to, order, cursor, limit: `${Math.min(left, pageMessagesMax)}` };
-    const page = (await api.call('GET', path, query as Query)) as {
+    const page = await api.call<{
       items: HistoryItem[];
       next: string | null;
-    };
+    }>('GET', path, query as Query);
     const text =
       (cursor === undefined ? format.heading : '') + page.items.map(format.line).join('');
     if (!process.stdout.write(text)) await once(process.stdout, 'drain');
@@ -217,7 +217,7 @@ async function printHistory(api: AdminClient, filter: string, values: CtlValues)
 
 /** The stream that keeps all topics of a filter, or else the only one that keeps some of them. */
 async function streamOf(api: AdminClient, filter: string): Promise<string> {
-  const { items } = (await api.call('GET', '/streams')) as { items: StreamInfo[] };
+  const { items } = await api.call<{ items: StreamInfo[] }>('GET', '/streams');
   const having = (part: Part): StreamInfo[] =>
     items.filter(one => one.filter !== null && partKept(one.filter, filter) === part);
   const [whole] = having('all').sort(

@@ -52,7 +52,7 @@ export function writeForBroker(path: string, content: string | Uint8Array): void
   const found = statSync(path, { throwIfNoEntry: false });
   const file = found === undefined ? resolve(path) : realpathSync(path);
   try {
-    replace(file, content, found ?? secretAccess(file));
+    replaceFile(file, content, found ?? secretAccess(file));
   } catch (error) {
     if (found === undefined || !irreplaceable.includes(Object(error).code)) throw error;
     overwrite(file, content);
@@ -71,7 +71,12 @@ function overwrite(file: string, content: string | Uint8Array): void {
   }
 }
 
-function replace(file: string, content: string | Uint8Array, { uid, gid, mode }: FileAccess): void {
+/** Replaces a file atomically. A `uid` or `gid` of -1 stands for that of this process. */
+export function replaceFile(
+  file: string,
+  content: string | Uint8Array,
+  { uid, gid, mode }: FileAccess,
+): void {
   const next = `${file}.${randomUUID()}`;
   const descriptor = openSync(next, 'wx', 0o600);
   try {

@@ -9,7 +9,7 @@ import {
   serverMoved,
   useAnotherServer,
 } from '@godwit/protocol/client';
-import type { Timer } from '@godwit/runtime';
+import { type Timer, urlCredentials } from '@godwit/runtime';
 import { uncaught } from '../call.ts';
 import { milliseconds } from '../check.ts';
 import { withCredentials } from '../connect-packet.ts';
@@ -17,7 +17,6 @@ import { MqttError } from '../errors.ts';
 import * as limits from '../limits.ts';
 import type { ClientStream, Transport } from '../network/transport.ts';
 import type { Attempt } from '../options/options.ts';
-import { urlCredentials } from '../options/url-credentials.ts';
 import type { ServerSettings } from '../server-settings.ts';
 import { backoff } from './backoff.ts';
 import { Connection, type ConnectionHandlers } from './connection.ts';

@@ -1,4 +1,6 @@
 /** Reads the `url` of a remote. Errors never repeat it, because it may hold a password. */
+
+import { urlCredentials } from '@godwit/runtime';
 import { kindOf, remoteSchemes } from '../remotes/kinds.ts';
 import type { RemoteKind } from '../remotes/remote.ts';
 
@@ -36,13 +38,5 @@ export function parseRemoteUrl(text: string): RemoteAddress {
     if (fault) throw new RangeError(fault);
     return url;
   });
-  return { kind, urls, username: decode(username), password: decode(password) };
-}
-
-function decode(text: string | undefined): string | undefined {
-  try {
-    return text ? decodeURIComponent(text) : undefined;
-  } catch {
-    throw new RangeError('write "%" in a user name or password as %25');
-  }
+  return { kind, urls, ...urlCredentials({ username, password }, RangeError) };
 }

@@ -36,6 +36,8 @@ export class ByteTable {
   words: Int32Array = new Int32Array(0);
   /** Where the content begins in {@link bytes}: at a multiple of 4. */
   start = 0;
+  /** Set this while a start fills the table. It then grows in large steps, which is faster overall. */
+  isLoading = false;
   readonly #seed: number;
   #cells = new Cells();
   #pieces: Pieces = this.#newPieces();
@@ -122,8 +124,10 @@ export class ByteTable {
     this.words[(this.start - keyBytes) >> 2] = end - start;
     for (let i = start, j = this.start; i < end; i += 1, j += 1) this.bytes[j] = bytes[i];
     this.#count += 1;
-    if (this.#count > this.#mask + 1 + this.#split) this.#addBucket();
     this.#link(entry, hash);
+    if (this.#count <= this.#mask + 1 + this.#split) return entry;
+    if (this.isLoading) this.#doubleBuckets();
+    else this.#addBucket();
     return entry;
   }
 
@@ -244,6 +248,19 @@ export class ByteTable {
     if (this.#split <= this.#mask) return;
     this.#mask = 2 * this.#mask + 1;
     this.#split = 0;
+  }
+
+  /** Links all entries anew, in the order of their memory. A table that grows has no unused entry. */
+  #doubleBuckets(): void {
+    this.#mask = 2 * this.#mask + 1;
+    this.#split = 0;
+    for (let bucket = 0; bucket <= this.#mask; bucket += 1) {
+      this.#buckets.reach(bucket);
+      this.#buckets.set(bucket, 0);
+    }
+    for (let entry = 1; entry < this.#end; entry += 1) {
+      this.#link(entry, this.#cells.get((entry << entryShift) + hashCell));
+    }
   }
 
   #newEntry(): number {

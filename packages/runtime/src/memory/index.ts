@@ -1,5 +1,6 @@
 /** The memory of the process and of its threads. Entry `@godwit/runtime/memory`. */
 
+export { heapMibFor } from '../../launcher/memory-limit.js';
 export { Garbage, watchGarbage } from './garbage.ts';
 export {
   divideMemory,

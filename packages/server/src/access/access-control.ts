@@ -21,6 +21,8 @@ export type RuleSetChanges = ReadonlyMap<string, readonly AclRule[]>;
 
 /** Rule sets that are indexed for a dry run before the event loop gets a turn. */
 const ruleSetsAtOnce = 256;
+/** Changed users whose clients are checked before the event loop gets a turn. */
+const usersAtOnce = 20_000;
 const doubtsLoggedMax = 20;
 
 export class AccessControl {
@@ -39,6 +41,8 @@ export class AccessControl {
   #watch: FileWatch | null = null;
   /** The checks of connected clients that wait for the end of {@link asOneChange}; null outside it. */
   #postponed: (() => Promise<void>)[] | null = null;
+  /** The changed users whose clients have not been checked yet, batch by batch. */
+  readonly #changedUsers: (readonly string[])[] = [];
 
   /** @param security null where there are neither authenticators nor rules */
   constructor(config: Config, security: Security | null, front: FrontEnd, broker: () => Broker) {
@@ -203,7 +207,18 @@ export class AccessControl {
 
   #adopt(security: Security | null): void {
     this.#security = security;
-    security?.onUserChange(names => this.#nowOrLater(() => this.#reauthorize(names)));
+    security?.onUserChange(names => {
+      this.#changedUsers.push(names);
+      return this.#nowOrLater(() => this.#checkChangedUsers());
+    });
+  }
+
+  async #checkChangedUsers(): Promise<void> {
+    const names = this.#changedUsers.splice(0).flat();
+    for (let at = 0; at < names.length; at += usersAtOnce) {
+      if (at > 0) await new Promise<void>(next => systemClock.defer(next));
+      await this.#reauthorize(names.slice(at, at + usersAtOnce));
+    }
   }
 
   async #nowOrLater(check: () => Promise<void>): Promise<void> {
@@ -250,10 +265,11 @@ export class AccessControl {
   #revoke(usernames: readonly string[]): void {
     const broker = this.#broker();
     const security = this.#security!;
-    const removed = usernames.filter(name => security.users?.get(name) === undefined);
+    const users = usernames.map(name => security.users?.get(name));
+    const removed = usernames.filter((_, at) => users[at] === undefined);
     // A certificate or a token may still let a removed name in. Its sessions then stay its own.
     const gone = new Set(removed.filter(name => !security.mayAccept(name)));
-    const disabled = usernames.filter(name => security.users?.get(name)?.disabled);
+    const disabled = usernames.filter((_, at) => users[at]?.disabled);
     const silenced = new Set<string | undefined>([...gone, ...disabled]);
     if (silenced.size > 0) broker.discardWills(({ username }) => silenced.has(username));
     // Otherwise a later user of the same name would get the messages that wait.

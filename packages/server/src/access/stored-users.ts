@@ -80,10 +80,13 @@ export class StoredUsers {
   }
 
   #linkTo(name: string): StoredUserLink {
+    let now: StoredUserLink['user'] | undefined;
     return {
       user: () => {
         const store = this.#store();
-        return store?.isOpen ? store.find(name) : undefined;
+        if (!store?.isOpen) return undefined;
+        now ??= store.follow(name);
+        return now();
       },
       givesRights: this.#givesRights,
     };

@@ -76,7 +76,7 @@ test('a home that was down, and a new home, catch up before they serve', async (
   await homes.call('PUT', '/client-limits', rule);
   const [, answer] = await homes.call('POST', '/users', { name: 'anna', password: 'secret' });
   deepEqual(answer, { name: 'anna', groups: [], missingHomes: [1] });
-  // More bans than the change log and one page hold, added by a program.
+  // More bans than one answer holds, added by a program.
   const bans = Array.from({ length: 1_100 }, (_, at) => `bad-${at}`);
   await Promise.all(
     bans.map(value => homes.servers[0].broker.ban({ kind: 'clientId', value, seconds: 600 })),
@@ -114,4 +114,51 @@ test('a restart of the first home keeps bans and users, and ends changed limits'
     inflightMax,
     clientLimits: [],
   });
+});
+
+test('a home copies only the users that may differ, after an import and after each restart', async t => {
+  await using homes = await TestHomes.start();
+  const hash = `$6$AAAA$${'A'.repeat(86)}==`;
+  const add = (prefix: string): Promise<void> =>
+    homes.servers[0].users!.putAll(
+      Array.from({ length: 1100 }, (_, at) => ({ name: prefix + at, hash })),
+    );
+  /** The number of users that the first home sends to the others, during `event` and after it. */
+  const copied = async (event: () => Promise<unknown>): Promise<number> => {
+    const { users, homeAdmin } = homes.servers[0];
+    const answers = [
+      t.mock.method(homeAdmin!.replication.log, 'since'),
+      t.mock.method(homeAdmin!.replication.log, 'page'),
+    ];
+    await event();
+    await homes.linked();
+    for (const home of [1, 2]) {
+      await homeAdmin!.replication.catchUp(home);
+      deepEqual(homes.servers[home].users!.records.digests(), users!.records.digests());
+    }
+    let count = 0;
+    for (const { mock } of answers) {
+      for (const { result } of mock.calls) {
+        const answer = (await result)!;
+        count += ('items' in answer ? answer.items : (answer.entries ?? [])).length;
+      }
+      mock.restore();
+    }
+    return count;
+  };
+  await copied(() => add('first'));
+  equal(await copied(() => add('second')), 2 * 1100);
+  await homes.stop(1);
+  await homes.call('DELETE', '/users/first7');
+  await homes.call('PATCH', '/users/second7', { disabled: true });
+  ok((await copied(() => homes.start(1))) < 20);
+  await homes.stop(0);
+  await homes.start(0);
+  equal(await copied(() => homes.linked()), 0);
+
+  // A home of version 0.3.0 would take the first part of the changes for all of them.
+  const { log } = homes.servers[0].homeAdmin!.replication;
+  const { position } = log.since(null);
+  await add('third');
+  equal(log.since(position).entries, null);
 });

@@ -1,4 +1,5 @@
 /** Sends an alarm to `sys.alarmWebhook` straight from memory, so that it needs no room on the disk. */
+import { urlCredentials } from '@godwit/runtime';
 
 const timeoutMs = 10_000;
 
@@ -7,7 +8,8 @@ export async function postAlarm(webhook: string, body: string): Promise<void> {
   const url = new URL(webhook);
   const headers = new Headers({ 'content-type': 'application/json' });
   if (url.username !== '' || url.password !== '') {
-    const credentials = Buffer.from(decodeURIComponent(`${url.username}:${url.password}`));
+    const { username = '', password = '' } = urlCredentials(url);
+    const credentials = Buffer.from(`${username}:${password}`);
     headers.set('authorization', `Basic ${credentials.toString('base64')}`);
     Object.assign(url, { username: '', password: '' });
   }

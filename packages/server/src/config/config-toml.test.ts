@@ -18,6 +18,7 @@ test('a printed queue loads to the same settings as the original', async () => {
     const { config } = await readSources(sources, text);
     const { config: printed } = await readSources(sources, configToml(config));
     deepEqual(printed.queues!.map(filledQueueOptions), config.queues!.map(filledQueueOptions));
+    equal(printed.queues![0].workSecondsMax, line.startsWith('ackSeconds') ? undefined : 3600);
   }
 });
 

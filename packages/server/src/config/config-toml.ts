@@ -13,7 +13,14 @@ const columns = 96;
 
 /** Renders a configuration with its defaults and without its secrets. */
 export function configToml(config: Config): string {
-  return `${stringify(shownConfig(config)).trimEnd()}\n`;
+  const shown = shownConfig(config);
+  // A written `workSecondsMax` also decides when a stuck worker is disconnected. So a value that
+  // only follows from `ackSeconds` must stay unwritten.
+  const queues = shown.queues?.map((queue, at) => {
+    const { ackSeconds, workSecondsMax } = config.queues![at];
+    return ackSeconds === undefined ? queue : { ...queue, workSecondsMax };
+  });
+  return `${stringify({ ...shown, queues }).trimEnd()}\n`;
 }
 
 /** A starter file: every key commented out, with its default and description. */

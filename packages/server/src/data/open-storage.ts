@@ -38,7 +38,9 @@ export interface StoragePart {
   readonly count: number;
 }
 
-export type NewEngine = (options: LocalEngineOptions) => Engine & Pick<LocalEngine, 'stats'>;
+export type NewEngine = (
+  options: LocalEngineOptions,
+) => Engine & Pick<LocalEngine, 'stats'> & Partial<Pick<LocalEngine, 'dropScanned'>>;
 
 export interface OpenStorage {
   readonly engine: Engine;
@@ -46,6 +48,8 @@ export interface OpenStorage {
   readonly stats: Readonly<Record<string, number>>;
   /** Has the engine's `start` end with `step`, which so runs before the broker's recovery. */
   onStarted(step: () => Promise<void>): void;
+  /** Frees the memory of the start. Call it when all tables that are in use are loaded. */
+  loaded(): void;
   /** To be called when the engine has stopped. */
   close(): void;
 }
@@ -86,6 +90,7 @@ export async function openStorage(
     data,
     limits,
     syncIntervalMs,
+    scannedBytesMax: affordable(Number.MAX_SAFE_INTEGER, count),
     onDamage: disk ? undefined : onDamage,
   });
   const stats = engine.stats as unknown as Readonly<Record<string, number>>;
@@ -93,7 +98,13 @@ export async function openStorage(
     const start = engine.start.bind(engine);
     engine.start = () => start().then(step);
   };
-  return { engine, stats, onStarted, close: () => data.close() };
+  return {
+    engine,
+    stats,
+    onStarted,
+    loaded: () => engine.dropScanned?.(),
+    close: () => data.close(),
+  };
 }
 
 /** Opens a folder that reports one of `count` equal parts of the free space. */

@@ -28,7 +28,7 @@ import { entranceOptions } from '../listeners/entrance-options.ts';
 import type { ServerMetrics } from '../listeners/server-metrics.ts';
 import { ConnectionLog } from '../log/connection-log.ts';
 import type { Log } from '../log/log.ts';
-import { logOpenedData } from '../log/opened-data.ts';
+import { logLoading, logOpenedData } from '../log/opened-data.ts';
 import type { StoredSettings } from '../settings/stored-settings.ts';
 import { type Home, homeParts, reloadFiles } from './home-parts.ts';
 import { LiveConfig } from './live-config.ts';
@@ -333,18 +333,24 @@ export class HomeServer {
   async #recover(): Promise<void> {
     const { dataDir } = this.config.storage;
     if (dataDir === undefined) return this.broker.mesh && this.broker.start();
+    const storage = this.#home.storage!;
+    const progress = logLoading(this.log, this.#clock, this.broker, storage.stats);
     try {
       await this.broker.start();
-      await this.#home.access.openUsers(userTable(this.#home.storage!.engine));
+      await this.#home.access.openUsers(userTable(storage.engine, this.broker));
     } catch (error) {
       throw new StorageError(dataDir, error as Error, isDamage(error) && !this.#home.host.disk);
+    } finally {
+      progress.cancel();
     }
+    storage.loaded();
     logOpenedData(this.log, absolutePath(dataDir), this.broker);
   }
 }
 
-function userTable(engine: Engine): UserTable {
+function userTable(engine: Engine, broker: Broker): UserTable {
   return {
+    memory: broker.userMemory,
     put: (key, bytes) => engine.users.put(key, bytes),
     load: () => engine.users.load(),
     raiseFormat: (format = settingsFormat) => engine.useFormat?.(format),

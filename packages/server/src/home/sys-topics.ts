@@ -68,7 +68,8 @@ export class SysTopics {
   readonly #highest: Map<string, number>;
   /** Null while publishing is stopped. */
   #timer: Timer | null;
-  #read = (): Promise<Reading> => readingOf(this.#broker);
+  /** Yields null while a home has never answered, because the sums would be too small. */
+  #read = (): Promise<Reading | null> => readingOf(this.#broker);
   #publish = async (values: readonly Value[]): Promise<void> => {
     for (const [name, value] of values) this.#say(name, String(value));
   };
@@ -86,7 +87,7 @@ export class SysTopics {
 
   /** Call this on every home. The first home then sums all readings, and each home publishes them. */
   join({ calls }: HomeAdmin): void {
-    const readAt = calls.define<null, Reading>('sysReading', this.#read);
+    const readAt = calls.define<null, Reading>('sysReading', () => readingOf(this.#broker));
     const publishAt = calls.define('sysPublish', this.#publish);
     const readings = new Map<number, Reading>();
     this.#read = async () => {
@@ -99,8 +100,9 @@ export class SysTopics {
       );
       const sum: Reading = {};
       for (const home of calls.network.homes()) {
-        for (const [key, value] of Object.entries(readings.get(home) ?? {}))
-          sum[key] = (sum[key] ?? 0) + value;
+        const reading = readings.get(home);
+        if (reading === undefined) return null;
+        for (const [key, value] of Object.entries(reading)) sum[key] = (sum[key] ?? 0) + value;
       }
       return sum;
     };
@@ -126,17 +128,18 @@ export class SysTopics {
     const reading = await this.#read();
     // Publishing, and the broker, may have stopped in the meantime.
     if (this.#timer !== timer) return;
-    this.#average(reading, intervalSeconds);
+    if (reading !== null) this.#average(reading, intervalSeconds);
     await this.#publish([...this.#values(reading)]);
   }
 
-  *#values(reading: Reading): Generator<Value> {
+  *#values(reading: Reading | null): Generator<Value> {
     const heap = process.memoryUsage().heapUsed;
     yield ['version', `godwit version ${version()}`];
     yield ['uptime', `${Math.floor((this.#clock.monotonicMs() - this.#startedMs) / 1000)} seconds`];
-    yield ['clients/maximum', this.#highestOf('clients', reading['clients/connected'])];
     yield ['heap/current', heap];
     yield ['heap/maximum', this.#highestOf('heap', heap)];
+    if (reading === null) return;
+    yield ['clients/maximum', this.#highestOf('clients', reading['clients/connected'])];
     yield* Object.entries(reading).filter(([topic]) => !topic.startsWith('load/'));
     for (const [topic, value] of this.#averages) yield [topic, value.toFixed(2)];
   }

@@ -1,8 +1,6 @@
 /** Keeps the share map of a data directory in its file `homes.json`. */
-import { writeFile } from 'node:fs/promises';
-import { join } from 'node:path';
 import type { ShareMap, ShareStore } from '@godwit/broker';
-import type { Disk } from '@godwit/storage-local';
+import { type Disk, writeText } from '@godwit/storage-local';
 import { mapName, mapText } from '../data/home-folders.ts';
 
 export class ShareFile implements ShareStore {
@@ -38,10 +36,7 @@ export class ShareFile implements ShareStore {
 
   /** Replaces the file atomically, whatever version it holds. */
   async write(map: ShareMap): Promise<void> {
-    const temporary = `${mapName}.new`;
-    const options = { mode: 0o600, flush: true };
-    await writeFile(join(this.#disk.name, temporary), mapText(map), options);
-    await this.#disk.rename(temporary, mapName);
+    await writeText(this.#disk, mapName, mapText(map));
     await this.#disk.syncDirectory();
     this.map = map;
   }

@@ -1,6 +1,7 @@
 /** The log of a worker thread. It sends its records to the main thread, which writes them. */
 import type { LogConfig } from '../config/config.ts';
 import { Log, type LogFields } from '../log/log.ts';
+import { stillLoading } from '../log/opened-data.ts';
 
 type Level = Exclude<LogConfig['level'], 'silent'>;
 
@@ -39,5 +40,8 @@ export class ThreadLog extends Log {
 
 /** Writes records to `log`, each with the fields of `origin`. */
 export function logSink(log: Log, origin: LogFields): LogSink {
-  return (level, message, fields) => log[level](message, { ...origin, ...fields });
+  return (level, message, fields) => {
+    if (message === stillLoading) void log.open();
+    log[level](message, { ...origin, ...fields });
+  };
 }

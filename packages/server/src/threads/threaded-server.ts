@@ -4,7 +4,7 @@
  */
 import type { AdminServer } from '@godwit/admin';
 import type { Broker, ShareMap } from '@godwit/broker';
-import { systemClock } from '@godwit/runtime';
+import { Serializer, systemClock } from '@godwit/runtime';
 import type { Administered } from '../admin/admin-system.ts';
 import { threadsIssues } from '../config/checks/threads-rules.ts';
 import type { Config, ListenerConfig } from '../config/config.ts';
@@ -34,8 +34,7 @@ export class ThreadedServer {
   #source: LoadedConfig;
   #first!: HomeServer;
   #admin: AdminServer | null = null;
-  /** The latest change of the listeners; never rejects. */
-  #changing: Promise<unknown> = Promise.resolve();
+  readonly #listenerChanges = new Serializer();
   #closing: Promise<void> | null = null;
   #isListening = false;
 
@@ -48,9 +47,7 @@ export class ThreadedServer {
   ): Promise<ThreadedServer> {
     const server = new ThreadedServer(source, log, map, doors);
     try {
-      const opening = server.#open();
-      server.#changing = opening.catch(() => {});
-      await opening;
+      await server.#listenerChanges.run(() => server.#open());
     } catch (error) {
       await server.close();
       throw error;
@@ -125,7 +122,7 @@ export class ThreadedServer {
   }
 
   async #close(): Promise<void> {
-    await this.#changing;
+    await this.#listenerChanges.idle();
     this.#isListening = false;
     await this.#front.listeners.close();
     this.#dispatcher.close();
@@ -151,14 +148,12 @@ export class ThreadedServer {
   /** The homes come first, because they need a new listener's rules before its first client. */
   #onReload(listeners: readonly ListenerConfig[]): Promise<void> {
     const source = this.#source;
-    const changed = this.#changing.then(async () => {
+    return this.#listenerChanges.run(async () => {
       if (this.#closing !== null) return;
       await this.#homes.configure(source);
       this.#doors.configure();
       await this.#front.listeners.change(listeners);
     });
-    this.#changing = changed.catch(() => {});
-    return changed;
   }
 
   async #administrate(first: Administered): Promise<void> {

@@ -211,7 +211,15 @@ export class Life {
       },
       standIns: {
         newEngine: ({ data }) => {
-          const local = new LocalEngine({ clock, data, random, ...this.#options.engine });
+          // Only some of the tables find room, so a start also reads values from the disk.
+          const scannedBytesMax = 96 * 1024;
+          const local = new LocalEngine({
+            clock,
+            data,
+            random,
+            scannedBytesMax,
+            ...this.#options.engine,
+          });
           return Object.assign(fault.engine?.(local) ?? local, { stats: local.stats });
         },
         flows: { clock, random, runner: localRunner(clock, () => remote) },

@@ -70,6 +70,8 @@ export class AcceptLane implements Lane {
   /** Number of dead segments at the time when the current batch took its marks. */
   #deadSegments = 0;
   #bufferTimer: Timer | null = null;
+  /** The monotonic time at which a batch last took all marks and entries. */
+  #emptiedAtMs = Number.NEGATIVE_INFINITY;
 
   constructor(options: AcceptLaneOptions) {
     this.#clock = options.clock;
@@ -155,7 +157,7 @@ export class AcceptLane implements Lane {
   /** Schedules a write of the changed marks and the buffered entries. */
   touched(): void {
     if (this.#closing) this.#writeBuffered();
-    else this.#bufferTimer ??= this.#clock.after(BUFFER_MS, () => this.#writeBuffered());
+    else this.#bufferTimer ??= this.#clock.after(BUFFER_MS, this.#checkBuffered);
   }
 
   /** Calls `done` when all marks and entries up to `position` are durable. */
@@ -190,7 +192,7 @@ export class AcceptLane implements Lane {
   get waiting(): boolean {
     const { marks, mover, set } = this.#store;
     if (!this.#isOpen) return false;
-    if (set.oldestIsDead || this.#owesSync) return true;
+    if (set.oldestIsDead || this.#owesSync()) return true;
     if (this.#reserveFull) return false;
     return (
       (Math.max(this.#due, this.#urgent) > this.#written && !this.#parked) ||
@@ -201,7 +203,7 @@ export class AcceptLane implements Lane {
     );
   }
 
-  take(): void {
+  take(nowMs: number): void {
     if (!this.#isOpen) return;
     const { marks, mover, set } = this.#store;
     this.#deadSegments = set.deadCount;
@@ -216,6 +218,7 @@ export class AcceptLane implements Lane {
     marks.write(batch?.writer ?? this.#markWriter);
     this.#settles.take();
     this.#markSettles.take();
+    if (this.#batches.length === 0) this.#emptiedAtMs = nowMs;
     if (batch === null) return;
     batch.writer.seal();
     // A writer without room may hold a large entry, which must not stay in memory.
@@ -224,17 +227,27 @@ export class AcceptLane implements Lane {
 
   async commit(): Promise<void> {
     if (!this.#isOpen) return;
-    const { log, mover, set } = this.#store;
-    const needed = this.#bytes;
+    const { log, marks, mover, set } = this.#store;
+    const needed = this.#bytes();
     const adding = this.#batch !== null;
-    if (needed > 0 && !(await log.reserve(needed, adding, this.#written + 1))) {
-      await this.#handleFullDisk();
-    }
+    const sequence = this.#written + 1;
+    const fits = needed === 0 || log.reserveNow(needed, adding);
+    if (!fits && !(await log.reserve(needed, adding, sequence))) await this.#handleFullDisk();
     if (this.#journal.error !== null) return;
-    const isUrgent = this.#batch === null ? this.#owesSync : this.#urgent > this.#accepted;
+    const batch = this.#batch;
+    const isUrgent = batch === null ? this.#owesSync() : this.#urgent > this.#accepted;
     const isAwaited = this.#settles.taken || this.#markSettles.taken;
     const sync = isUrgent || isAwaited || mover.taken || set.oldestIsDead;
-    await this.#append(sync);
+    if (mover.writer.bodyBytes > 0) mover.stored(await log.append(mover.writer, sequence));
+    const writer = batch?.writer ?? this.#markWriter;
+    if (writer.bodyBytes > 0) {
+      const bodyAddress = await log.append(writer, batch?.first ?? sequence, sync);
+      marks.stored(bodyAddress);
+      if (batch !== null) {
+        batch.bodyAddress = bodyAddress;
+        this.#store.entriesStored(batch, bodyAddress);
+      }
+    }
     // Marks and entries that nobody waits for are not worth a sync.
     if (sync && !log.synced) await log.sync();
   }
@@ -250,13 +263,8 @@ export class AcceptLane implements Lane {
       this.#unsynced.push(batch);
     }
     if (log.synced && this.#written > this.#accepted) this.#acceptWritten();
-    for (const done of [
-      ...this.#settles.settled(this.#accepted),
-      ...this.#markSettles.settled(0),
-    ]) {
-      if (this.#journal.error !== null) return;
-      this.#journal.tell(done);
-    }
+    this.#tellSettled(this.#settles);
+    this.#tellSettled(this.#markSettles);
     if (this.#journal.error !== null) return;
     mover.finish(null);
     // Segments that died later may hold entries released by a mark that is not yet written.
@@ -278,12 +286,16 @@ export class AcceptLane implements Lane {
   }
 
   /** Somebody waits for an entry that is written, but not synced. */
-  get #owesSync(): boolean {
+  #owesSync(): boolean {
     return this.#written > this.#accepted && this.#urgent > this.#accepted;
   }
 
+  #hasUnwritten(): boolean {
+    return this.#store.marks.dirty || this.#batches.length > 0;
+  }
+
   /** Bytes needed by the current batch. */
-  get #bytes(): number {
+  #bytes(): number {
     const moved = this.#store.mover.writer.bodyBytes;
     const own = (this.#batch?.writer ?? this.#markWriter).bodyBytes;
     return moved === 0 ? own : moved + RECORD_HEADER_BYTES + own;
@@ -293,7 +305,13 @@ export class AcceptLane implements Lane {
     this.#accepted = this.#written;
     this.#delayedBytes = 0;
     this.#journal.tell(() => this.#onAccepted(this.#written));
-    this.#unsynced.length = 0;
+    while (this.#unsynced.length > 0) this.#unsynced.pop();
+  }
+
+  #tellSettled(queue: SettleQueue): void {
+    if (!queue.taken) return;
+    for (const done of queue.settled(this.#accepted))
+      if (this.#journal.error === null) this.#journal.tell(done);
   }
 
   #newBatch(first: number): AcceptBatch {
@@ -304,12 +322,20 @@ export class AcceptLane implements Lane {
     return batch;
   }
 
+  /** Writes the buffered marks and entries, unless a recent batch has left only younger ones. */
+  readonly #checkBuffered = (): void => {
+    const leftMs = Math.floor(this.#emptiedAtMs + BUFFER_MS - this.#clock.monotonicMs());
+    if (leftMs > 0 && this.#hasUnwritten())
+      this.#bufferTimer = this.#clock.after(leftMs, this.#checkBuffered);
+    else this.#writeBuffered();
+  };
+
   #writeBuffered(): void {
     this.#bufferTimer?.cancel();
     this.#bufferTimer = null;
     this.#marksDue = true;
     this.#due = this.#added;
-    if (this.#store.marks.dirty || this.#batches.length > 0) this.#journal.kick();
+    if (this.#hasUnwritten()) this.#journal.kick();
   }
 
   /** Handles a full disk: requeues the entries and writes only the marks. */
@@ -334,19 +360,5 @@ export class AcceptLane implements Lane {
     this.#markSettles.putBack();
     this.#markWriter.clear();
     this.#reserveFull = true;
-  }
-
-  async #append(beforeSync: boolean): Promise<void> {
-    const { log, marks, mover } = this.#store;
-    const sequence = this.#written + 1;
-    if (mover.writer.bodyBytes > 0) mover.stored(await log.append(mover.writer, sequence));
-    const batch = this.#batch;
-    const writer = batch?.writer ?? this.#markWriter;
-    if (writer.bodyBytes === 0) return;
-    const bodyAddress = await log.append(writer, batch?.first ?? sequence, beforeSync);
-    marks.stored(bodyAddress);
-    if (batch === null) return;
-    batch.bodyAddress = bodyAddress;
-    this.#store.entriesStored(batch, bodyAddress);
   }
 }

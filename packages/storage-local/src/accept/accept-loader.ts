@@ -1,11 +1,15 @@
 /** Loads the accept log of earlier runs: each entry once, and the last value of each mark. */
 
+import type { Clock } from '@godwit/runtime';
 import type { AcceptLogVisitor } from '@godwit/storage';
 import type { FoundRecord } from '../log/segment-scan.ts';
 import type { SegmentSet } from '../log/segment-set.ts';
 import { type RecordVisitor, readRecord } from './accept-items.ts';
 import type { EntryIndex } from './entry-index.ts';
-import type { MarkBook } from './mark-book.ts';
+import { MARK_BYTES_MAX, type MarkBook } from './mark-book.ts';
+
+/** The event loop gets a turn after this many marks. */
+const MARKS_PER_TURN = 16_384;
 
 export interface AcceptLoaderOptions {
   readonly set: SegmentSet;
@@ -20,8 +24,9 @@ export class AcceptLoader implements RecordVisitor {
   readonly #options: AcceptLoaderOptions;
   /** Positions of moved entries that were released; a later record may repeat them. */
   readonly #gone = new Set<number>();
-  readonly #values = new Map<number, Uint8Array>();
-  #body: Uint8Array = new Uint8Array(0);
+  /** The last value of each mark, in Latin-1. A short string is much smaller than a typed array. */
+  readonly #values = new Map<number, string>();
+  #body: Buffer = Buffer.alloc(0);
   #bodyAddress = 0;
 
   constructor(options: AcceptLoaderOptions) {
@@ -36,8 +41,14 @@ export class AcceptLoader implements RecordVisitor {
   }
 
   /** To be called after the last record. */
-  finish(): void {
-    for (const [key, bytes] of this.#values) this.#options.visitor.mark(key, bytes);
+  async finish(clock: Clock): Promise<void> {
+    let count = 0;
+    const bytes = new Uint8Array(MARK_BYTES_MAX);
+    for (const [key, value] of this.#values) {
+      for (let i = 0; i < value.length; i += 1) bytes[i] = value.charCodeAt(i);
+      this.#options.visitor.mark(key, bytes.subarray(0, value.length));
+      if (++count % MARKS_PER_TURN === 0) await new Promise<void>(next => clock.defer(next));
+    }
   }
 
   entry(position: number, at: number, length: number, moved: boolean): void {
@@ -64,7 +75,8 @@ export class AcceptLoader implements RecordVisitor {
 
   mark(key: number, at: number, length: number): void {
     this.#options.marks.put(key, this.#bodyAddress + at, length);
-    this.#values.set(key, this.#bytes(at, length).slice());
+    this.#options.visitor.earlyMark?.(key, this.#bytes(at, length));
+    this.#values.set(key, this.#body.toString('latin1', at, at + length));
   }
 
   forgotten(key: number): void {

@@ -3,6 +3,7 @@
  * moves and loads them.
  */
 
+import type { Clock } from '@godwit/runtime';
 import type { AcceptLogVisitor } from '@godwit/storage';
 import type { Disk } from '../disk/disk.ts';
 import type { Journal } from '../journal.ts';
@@ -120,8 +121,8 @@ export class AcceptStore {
   }
 
   /** Loads the existing segments and begins a new one. Returns this run's first position. */
-  load(visitor: AcceptLogVisitor): Promise<number> {
-    const loading = this.#load(visitor);
+  load(visitor: AcceptLogVisitor, clock: Clock): Promise<number> {
+    const loading = this.#load(visitor, clock);
     this.#loading = loading.catch(() => {});
     return loading;
   }
@@ -159,7 +160,7 @@ export class AcceptStore {
     await this.log.close();
   }
 
-  async #load(visitor: AcceptLogVisitor): Promise<number> {
+  async #load(visitor: AcceptLogVisitor, clock: Clock): Promise<number> {
     const begun = this.#begun;
     this.#begun = [];
     const { index, marks, set } = this;
@@ -168,14 +169,15 @@ export class AcceptStore {
       this.#stats.entryBytes += length;
     };
     const loader = new AcceptLoader({ set, index, marks, visitor, onHeld });
-    const last = await readSegments(this.#disk, begun, this.#list, set, (record, bodyAddress) =>
-      loader.record(record, bodyAddress),
-    );
+    const last = await readSegments(this.#disk, begun, this.#list, set, (record, bodyAddress) => {
+      this.#stats.scannedBytes += record.body.length;
+      loader.record(record, bodyAddress);
+    });
     this.#opened = true;
     const freeBytes = (await this.#disk.freeBytes?.()) ?? Number.POSITIVE_INFINITY;
     // The log's files may take twice the bytes of its entries.
     this.capacityBytes = Math.floor((freeBytes + set.bytes) / 2);
-    loader.finish();
+    await loader.finish(clock);
     const position = last + POSITIONS_LEFT_OUT;
     await this.log.open(position);
     return position;

@@ -78,7 +78,7 @@ export class LocalAcceptLog implements AcceptLog {
     if (this.#loading) throw new EngineError('closed', 'an accept log is loaded once');
     this.#loading = true;
     try {
-      this.#next = await this.#store.load(visitor);
+      this.#next = await this.#store.load(visitor, this.#clock);
       this.usage.capacityBytes = Math.min(this.#quota.bytesMax, this.#store.capacityBytes);
       this.#quota.charge(this.#stats.entries * ITEM_BYTES + this.#stats.entryBytes);
     } catch (error) {

@@ -95,7 +95,8 @@ export class MarkBook {
       if (offset < 0) this.removed(written[at]);
       else this.put(written[at], bodyAddress + offset, written[at + 2]);
     }
-    written.length = 0;
+    // Setting the length to 0 would free the array's memory in every batch.
+    while (written.length > 0) written.pop();
   }
 
   /** Records the address of a mark's latest value. */

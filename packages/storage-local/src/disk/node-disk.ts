@@ -118,8 +118,10 @@ async function syncParents(path: string): Promise<void> {
 
 class NodeFile implements DiskFile {
   readonly #handle: FileHandle;
-  /** The writes in flight. The handle does not know them, so `close` must wait for them. */
-  readonly #writes = new Set<Promise<void>>();
+  /** The number of writes in flight. The handle does not know them, so `close` must wait for them. */
+  #writes = 0;
+  /** Resolves when no write is in flight; null until `close` waits for that. */
+  #drained: PromiseWithResolvers<void> | null = null;
 
   constructor(handle: FileHandle) {
     this.#handle = handle;
@@ -127,18 +129,18 @@ class NodeFile implements DiskFile {
 
   /** Uses the callback form, which costs much less than the handle's own `write`. */
   write(bytes: Uint8Array, at: number): Promise<void> {
-    const written = new Promise<void>((resolve, reject) => {
-      const writeFrom = (done: number): void => {
-        write(this.#handle.fd, bytes, done, bytes.length - done, at + done, (error, count) => {
-          if (error === null && done + count < bytes.length) return writeFrom(done + count);
-          this.#writes.delete(written);
-          return error === null ? resolve() : reject(error);
-        });
-      };
-      writeFrom(0);
+    return new Promise((resolve, reject) => this.#write(bytes, at, resolve, reject));
+  }
+
+  #write(bytes: Uint8Array, at: number, resolve: () => void, reject: (error: Error) => void): void {
+    write(this.#handle.fd, bytes, 0, bytes.length, at, (error, count) => {
+      this.#writes -= 1;
+      if (error !== null) reject(error);
+      else if (count === bytes.length) resolve();
+      else this.#write(bytes.subarray(count), at + count, resolve, reject);
+      if (this.#writes === 0) this.#drained?.resolve();
     });
-    this.#writes.add(written);
-    return written;
+    this.#writes += 1;
   }
 
   async read(into: Uint8Array, at: number): Promise<number> {
@@ -164,7 +166,8 @@ class NodeFile implements DiskFile {
   }
 
   async close(): Promise<void> {
-    await Promise.allSettled(this.#writes);
+    if (this.#writes > 0) this.#drained ??= Promise.withResolvers();
+    await this.#drained?.promise;
     await this.#handle.close();
   }
 }

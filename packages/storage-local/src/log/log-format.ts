@@ -62,22 +62,28 @@ export function decodeSegmentHeader(bytes: Buffer): SegmentHeader | null {
   };
 }
 
+/** A record's header is built here, so that sealing a record needs no new view of the header. */
+const newHeader = new Uint8Array(RECORD_HEADER_BYTES);
+const newFields = new DataView(newHeader.buffer);
+const checkedFields = newHeader.subarray(0, 28);
+
 /** Writes a record's header at the start of `record`. By default, the body is the rest of `record`. */
 export function sealRecord(
-  record: Buffer,
+  record: Uint8Array,
   sequence: number,
   count: number,
   durableEnd: number,
   salt: number,
   body: Uint8Array = record.subarray(RECORD_HEADER_BYTES),
 ): void {
-  record.writeUInt32LE(RECORD_MAGIC, 0);
-  record.writeUInt32LE(body.length, 4);
-  record.writeDoubleLE(sequence, 8);
-  record.writeUInt32LE(count, 16);
-  record.writeUInt32LE(durableEnd, 20);
-  record.writeUInt32LE(crc32(body), 24);
-  record.writeUInt32LE(crc32(record.subarray(0, 28), salt), 28);
+  newFields.setUint32(0, RECORD_MAGIC, true);
+  newFields.setUint32(4, body.length, true);
+  newFields.setFloat64(8, sequence, true);
+  newFields.setUint32(16, count, true);
+  newFields.setUint32(20, durableEnd, true);
+  newFields.setUint32(24, crc32(body), true);
+  newFields.setUint32(28, crc32(checkedFields, salt), true);
+  record.set(newHeader);
 }
 
 /** The record's header at `at`; null when there is none. Its body is not looked at. */

@@ -50,6 +50,7 @@ export class Mover<Item> {
   /** Encodes the items that are still live. */
   take(): void {
     this.#taken = this.waiting;
+    if (!this.#taken) return;
     for (const item of this.#items) {
       if (!this.#target.counts(item)) continue;
       this.#places.push(this.#target.write(this.writer, item));

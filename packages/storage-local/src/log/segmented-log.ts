@@ -19,8 +19,7 @@ import { LogWriter } from './log-writer.ts';
 import { Segment } from './segment.ts';
 import { segmentName } from './segment-names.ts';
 import type { SegmentSet } from './segment-set.ts';
-
-const ZEROS = Buffer.alloc(1024 * 1024);
+import { fillWithZeros, SMALL_RECORD_BYTES_MAX } from './zero-fill.ts';
 
 /** 1/RESERVE of each segment is reserved for removals on a full disk. */
 const RESERVE = 8;
@@ -82,6 +81,8 @@ export class SegmentedLog {
   #neededBytes = 0;
   /** The offset in the current segment up to which room is promised to a record. */
   #reservedEnd = 0;
+  /** The spare segment is needed soon: the last record was large, or somebody waits for the spare. */
+  #isSpareUrgent = false;
 
   constructor(options: SegmentedLogOptions) {
     this.#options = options;
@@ -140,13 +141,20 @@ export class SegmentedLog {
    * @param adding true if the record adds data, false if it only removes data
    */
   async reserve(bodyBytes: number, adding: boolean, sequence: number): Promise<boolean> {
+    if (this.reserveNow(bodyBytes, adding)) return true;
     const bytes = RECORD_HEADER_BYTES + bodyBytes;
-    if (bytes <= this.#left(adding && this.#spare === null)) this.#prepareAhead();
-    else {
-      this.#neededBytes = SEGMENT_HEADER_BYTES + bytes;
-      if (!(await this.#prepare(this.#neededBytes))) return false;
-      await this.#rotate(sequence);
-    }
+    this.#neededBytes = SEGMENT_HEADER_BYTES + bytes;
+    if (!(await this.#prepare(this.#neededBytes))) return false;
+    await this.#rotate(sequence);
+    this.#reservedEnd = this.current.end + bytes;
+    return true;
+  }
+
+  /** Like {@link reserve}, but returns false if the record needs a new segment. */
+  reserveNow(bodyBytes: number, adding: boolean): boolean {
+    const bytes = RECORD_HEADER_BYTES + bodyBytes;
+    if (bytes > this.#left(adding && this.#spare === null)) return false;
+    this.#prepareAhead();
     this.#reservedEnd = this.current.end + bytes;
     return true;
   }
@@ -161,7 +169,7 @@ export class SegmentedLog {
     const segment = this.current;
     const { clock, stats } = this.#options;
     const syncing = beforeSync && this.synced ? this.#syncing : null;
-    const sinceMs = clock.monotonicMs();
+    const sinceMs = syncing === null ? 0 : clock.monotonicMs();
     const { record, count } = writer;
     assert.ok(segment.end + record.length <= segment.size, 'a record that no room was made for');
     sealRecord(record, sequence, count, segment.durableEnd, segment.salt);
@@ -180,6 +188,7 @@ export class SegmentedLog {
     segment.addRecord(segment.end);
     segment.end += record.length;
     this.#next = sequence + count;
+    this.#isSpareUrgent = record.length > SMALL_RECORD_BYTES_MAX;
     stats.bytesWritten += record.length;
     if (syncing !== null) {
       this.#noteSynced(segment.end, this.#next);
@@ -227,7 +236,7 @@ export class SegmentedLog {
     await this.sync();
     const { current } = this;
     await current.file.truncate(current.end);
-    await this.#preparing;
+    await this.#hurrySpare();
     const spare = this.#spare;
     this.#spare = null;
     if (spare !== null) await this.#discard(spare);
@@ -235,7 +244,7 @@ export class SegmentedLog {
 
   /** Waits for background work, then closes the files. */
   async close(): Promise<void> {
-    await Promise.allSettled([this.#preparing, this.#removing]);
+    await Promise.allSettled([this.#hurrySpare(), this.#removing]);
     const files = this.#set.segments.map(segment => segment.retire());
     if (this.#spare !== null) files.push(this.#spare.file.close());
     if (this.#syncing !== null) files.push(this.#syncing.close());
@@ -255,14 +264,20 @@ export class SegmentedLog {
   }
 
   #prepareAhead(): void {
-    if (this.#spare === null && !this.#lacksRoom) {
+    if (this.#spare === null && this.#preparing === null && !this.#lacksRoom) {
       this.#prepare(0).catch(this.#options.onError);
     }
   }
 
+  /** Speeds up the running preparation of the spare segment, and returns its promise. */
+  #hurrySpare(): Promise<boolean> | null {
+    this.#isSpareUrgent = true;
+    return this.#preparing;
+  }
+
   /** Preallocates the spare segment with at least `bytes`. */
   async #prepare(bytes: number): Promise<boolean> {
-    while (this.#preparing !== null) await this.#preparing;
+    while (this.#preparing !== null) await this.#hurrySpare();
     if (this.#spare !== null && this.#spare.size >= bytes) return true;
     this.#preparing = this.#fill(Math.max(bytes, this.#options.segmentBytes)).then(
       filled => filled || this.#fillSmaller(),
@@ -325,20 +340,17 @@ export class SegmentedLog {
         this.#number = number;
         await disk.syncDirectory();
       }
-      if (spare.file.fill !== undefined && spare.size < size) {
-        await spare.file.fill(size);
-        spare.size = size;
-      }
-      while (spare.size < size) {
-        const zeros = ZEROS.subarray(0, size - spare.size);
-        await spare.file.write(zeros, spare.size);
-        spare.size += zeros.length;
-      }
+      await fillWithZeros(spare.file, spare.size, size, () => this.#isSpareUrgent);
+      spare.size = Math.max(spare.size, size);
       await spare.file.datasync();
       this.#spare = spare;
       return true;
     } catch (error) {
-      if (!saysFull(error)) throw error;
+      if (!saysFull(error)) {
+        // A cluster's node goes on after this engine has failed, so the file must not stay open.
+        await spare?.file.close().catch(() => {});
+        throw error;
+      }
       // A partly allocated segment is useless, and other files may need the space.
       if (spare !== null) await this.#discard(spare);
       return false;

@@ -6,6 +6,7 @@
 import { ByteTable } from '@godwit/runtime/byte-table';
 import { itemCost, type Quota } from '@godwit/storage/adapter';
 import type { SegmentSet } from '../log/segment-set.ts';
+import { NOT_KEPT, type ScannedValues } from './scanned-values.ts';
 import { PUT_BYTES } from './state-items.ts';
 
 /** Where a key's value is. */
@@ -13,12 +14,17 @@ export interface HeldValue {
   readonly key: string;
   readonly address: number;
   readonly length: number;
+  /** The value, if it is still in memory from the scan at the start; otherwise null. */
+  readonly bytes: Uint8Array | null;
 }
 
-/** The fields of an entry: the two halves of its value's address, and its length. */
+type KeyLength = Pick<string, 'length'>;
+
+/** The fields of an entry: the two halves of its value's address, its length, and its scanned copy. */
 const LOW = 0;
 const HIGH = 1;
 const LENGTH = 2;
+const SCANNED = 3;
 const TWO_32 = 2 ** 32;
 /** Length of an entry that was removed. */
 const GONE = -1;
@@ -30,16 +36,27 @@ const PLACES_MAX = 2 ** 24;
 /** Holds the key that was encoded last. */
 const scratch = Buffer.allocUnsafeSlow(KEY_BYTES_MAX);
 
+/** Node's fastest decoder of UTF-8. It also works on a plain `Uint8Array`. */
+const { utf8Slice } = Buffer.prototype;
+
 export class HeldValues {
   /** The table's number in the log. It is stored and must never change. */
   readonly code: number;
   readonly quota: Quota;
+  readonly scanned: ScannedValues;
   readonly #set: SegmentSet;
   readonly #table: ByteTable;
   #bytes = 0;
 
   /** @param hashSeed random, so that nobody can choose keys that collide */
-  constructor(code: number, quota: Quota, set: SegmentSet, hashSeed: number) {
+  constructor(
+    code: number,
+    quota: Quota,
+    set: SegmentSet,
+    hashSeed: number,
+    scanned: ScannedValues,
+  ) {
+    this.scanned = scanned;
     this.code = code;
     this.quota = quota;
     this.#set = set;
@@ -59,13 +76,16 @@ export class HeldValues {
   /** Yields all values, roughly in disk order. Do not change the table meanwhile. */
   *entries(): Generator<HeldValue, void, undefined> {
     const table = this.#table;
-    const decoder = new TextDecoder('utf-8', { ignoreBOM: true });
-    for (const place of this.#inOrder()) {
-      const entry = place % ENTRIES_MAX;
+    const places = this.#inOrder();
+    for (let i = 0; i < places.length; i += 1) {
+      const entry = places[i] & (ENTRIES_MAX - 1);
       table.open(entry);
-      const key = decoder.decode(table.bytes.subarray(table.start, table.start + table.keyLength));
-      yield { key, address: this.#addressOf(entry), length: table.number(entry, LENGTH) };
+      const key = utf8Slice.call(table.bytes, table.start, table.start + table.keyLength);
+      const length = table.number(entry, LENGTH);
+      const bytes = this.scanned.take(table.number(entry, SCANNED), length);
+      yield { key, address: this.#addressOf(entry), length, bytes };
     }
+    this.scanned.clear();
   }
 
   /** Whether the key's value is the one at `address`. */
@@ -86,16 +106,7 @@ export class HeldValues {
 
   /** Records the address of a stored value whose space was reserved. */
   stored(key: string, address: number, length: number): void {
-    const table = this.#table;
-    this.#set.count(address, 1);
-    this.#bytes += length;
-    const found = this.#find(key);
-    const entry = found === 0 ? table.add(0, scratch, 0, scratch.write(key)) : found;
-    if (found === 0) this.#bytes += PUT_BYTES + key.length;
-    else this.#leave(entry, key);
-    table.setNumber(entry, LOW, address % TWO_32);
-    table.setNumber(entry, HIGH, address / TWO_32);
-    table.setNumber(entry, LENGTH, length);
+    this.#place(this.#emptyEntry(scratch, 0, scratch.write(key), key), address, length, NOT_KEPT);
   }
 
   removed(key: string): void {
@@ -107,16 +118,51 @@ export class HeldValues {
     this.#table.remove(entry);
   }
 
-  /** Records the address of a value found during recovery. */
-  restored(key: string, address: number, length: number): void {
+  /** Records the address to which cleaning has moved a value. */
+  moved(key: string, address: number, length: number): void {
     this.quota.charge(itemCost({ length }, key));
     this.stored(key, address, length);
   }
 
+  /** Records a value that the scan at the start has found at offset `at` of a record's body. */
+  restored(
+    body: Buffer,
+    bodyAddress: number,
+    keyStart: number,
+    keyEnd: number,
+    at: number,
+    length: number,
+  ): void {
+    const key = { length: textLength(body, keyStart, keyEnd) };
+    this.quota.charge(itemCost({ length }, key));
+    this.#table.isLoading = true;
+    const entry = this.#emptyEntry(body, keyStart, keyEnd, key);
+    this.#table.isLoading = false;
+    this.#place(entry, bodyAddress + at, length, this.scanned.add(body, at, length));
+  }
+
+  /** Adds an entry for the key `bytes[start..end)`, or releases the value of its existing entry. */
+  #emptyEntry(bytes: Buffer, start: number, end: number, key: KeyLength): number {
+    const found = this.#table.find(0, bytes, start, end);
+    if (found === 0) this.#bytes += PUT_BYTES + key.length;
+    else this.#leave(found, key);
+    return found || this.#table.add(0, bytes, start, end);
+  }
+
+  #place(entry: number, address: number, length: number, scanned: number): void {
+    const table = this.#table;
+    this.#set.count(address, 1);
+    this.#bytes += length;
+    table.setNumber(entry, LOW, address | 0);
+    table.setNumber(entry, HIGH, (address / TWO_32) | 0);
+    table.setNumber(entry, LENGTH, length);
+    table.setNumber(entry, SCANNED, scanned);
+  }
+
   /** Releases the quota and log space of the entry's current value. */
-  #leave(entry: number, key: string): void {
+  #leave(entry: number, key: KeyLength): void {
     const length = this.#table.number(entry, LENGTH);
-    this.giveUp(key, length);
+    this.quota.give(itemCost({ length }, key));
     this.#bytes -= length;
     this.#set.count(this.#addressOf(entry), -1);
   }
@@ -137,14 +183,17 @@ export class HeldValues {
     let count = 0;
     let first = Number.POSITIVE_INFINITY;
     let last = 0;
+    let isSorted = true;
     for (let entry = 1; entry < table.end; entry += 1) {
       if (table.number(entry, LENGTH) === GONE) continue;
       const address = this.#addressOf(entry);
+      isSorted &&= address >= last;
       first = Math.min(first, address);
       last = Math.max(last, address);
       found[count] = entry;
       count += 1;
     }
+    if (isSorted) return found;
     const unit = Math.max(1, (last - first + 1) / PLACES_MAX);
     for (let index = 0; index < count; index += 1) {
       const place = Math.floor((this.#addressOf(found[index]) - first) / unit);
@@ -152,4 +201,15 @@ export class HeldValues {
     }
     return found.sort();
   }
+}
+
+/** The length of the string that the UTF-8 in `bytes[start..end)` stands for. */
+function textLength(bytes: Buffer, start: number, end: number): number {
+  let length = end - start;
+  for (let at = start; at < end; at += 1) {
+    // A continuation byte adds no character, and a sequence of four bytes makes a surrogate pair.
+    if (bytes[at] >= 0xf0) length += 1;
+    else if (bytes[at] >> 6 === 2) length -= 1;
+  }
+  return length;
 }

@@ -1,5 +1,6 @@
 /** A table of a `LocalEngine`, as the broker sees it. */
 
+import type { Clock } from '@godwit/runtime';
 import type { Table, TableEntry } from '@godwit/storage';
 import type { Journal } from '../journal.ts';
 import type { HeldValues } from './held-values.ts';
@@ -7,8 +8,11 @@ import type { StateLane } from './state-lane.ts';
 import type { StateStore } from './state-store.ts';
 
 const KEY_BYTES_MAX = 65_535;
+/** A load lets the event loop run after this many values that needed no read. */
+const VALUES_PER_TURN = 4096;
 
 export interface LocalTableOptions {
+  readonly clock: Clock;
   readonly journal: Journal;
   readonly lane: StateLane;
   readonly store: StateStore;
@@ -29,11 +33,14 @@ export class LocalTable implements Table {
   }
 
   async *load(): AsyncGenerator<TableEntry> {
-    const { journal, store, held, onError } = this.#options;
+    const { clock, journal, store, held, onError } = this.#options;
     if (journal.error !== null) throw journal.error;
-    for (const { key, address, length } of held.entries()) {
+    let count = 0;
+    for (const { key, address, length, bytes: scanned } of held.entries()) {
       if (journal.error !== null) throw journal.error;
-      const read = store.reader.read(address, length);
+      if (scanned !== null && ++count % VALUES_PER_TURN === 0)
+        await new Promise<void>(next => clock.defer(next));
+      const read = scanned ?? store.reader.read(address, length);
       let bytes: Uint8Array;
       try {
         bytes = read instanceof Uint8Array ? read : await read;

@@ -45,17 +45,28 @@ export function writeRemove(to: LogWriter, table: number, key: string): void {
 
 /** Visits every item of a record's body, in order. */
 export function readItems(body: Buffer, visitor: StateVisitor): void {
+  scanItems(body, (table, keyStart, keyEnd, at, length) => {
+    const key = body.toString('utf8', keyStart, keyEnd);
+    if (at < 0) visitor.remove(table, key);
+    else visitor.put(table, key, at, length);
+  });
+}
+
+/** Visits every item without decoding its key. `at` is the value's offset, or -1 for a removal. */
+export function scanItems(
+  body: Buffer,
+  visit: (table: number, keyStart: number, keyEnd: number, at: number, length: number) => void,
+): void {
   for (let at = 0; at < body.length; ) {
     const kind = body[at];
     const table = body[at + 1];
     const keyEnd = at + 6 + body.readUInt32LE(at + 2);
-    const key = body.toString('utf8', at + 6, keyEnd);
     if (kind === Kind.put) {
       const length = body.readUInt32LE(keyEnd);
-      visitor.put(table, key, keyEnd + 4, length);
+      visit(table, at + 6, keyEnd, keyEnd + 4, length);
       at = keyEnd + 4 + length;
     } else if (kind === Kind.remove) {
-      visitor.remove(table, key);
+      visit(table, at + 6, keyEnd, -1, 0);
       at = keyEnd;
     } else {
       throw new Error(`an item of the unknown kind ${kind}`);

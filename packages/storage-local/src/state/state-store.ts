@@ -14,7 +14,8 @@ import type { SegmentSet } from '../log/segment-set.ts';
 import type { SegmentedLog } from '../log/segmented-log.ts';
 import { STATE_SEQUENCE } from '../log/unlisted-files.ts';
 import { HeldValues } from './held-values.ts';
-import { readItems, tableNames, writePut } from './state-items.ts';
+import { ScannedValues } from './scanned-values.ts';
+import { readItems, scanItems, tableNames, writePut } from './state-items.ts';
 
 /** Tables are read once, in disk order, so the cache only has to hold the read-ahead. */
 const CACHE_BYTES_MAX = 4 * 1024 * 1024;
@@ -49,6 +50,8 @@ export interface StateStoreOptions {
   readonly log: SegmentedLog;
   readonly set: SegmentSet;
   readonly random: Random;
+  /** Upper bound on the values that stay in memory between the scan and the load, in bytes. */
+  readonly scannedBytesMax: number;
   /** The disk's name in error messages. */
   readonly disk: string;
   readonly onError: (error: unknown) => void;
@@ -67,14 +70,23 @@ export class StateStore {
   readonly reader: LogReader;
   readonly mover: Mover<MovingValue>;
   readonly cleaner: LogCleaner<MovingValue>;
+  readonly #stats: LocalStats;
   readonly #tables: readonly HeldValues[];
 
   constructor(options: StateStoreOptions) {
     const { journal, stats, limits, log, set, disk, random, onError } = options;
+    const scanned = new Quota('scanned values', options.scannedBytesMax);
     const table = (code: number, name: string, bytesMax: number): HeldValues =>
-      new HeldValues(code, new Quota(name, bytesMax), set, random.uint32());
+      new HeldValues(
+        code,
+        new Quota(name, bytesMax),
+        set,
+        random.uint32(),
+        new ScannedValues(scanned),
+      );
     this.log = log;
     this.set = set;
+    this.#stats = stats;
     this.sessions = table(Code.sessions, 'sessions', limits.sessionBytesMax);
     this.subscriptions = table(Code.subscriptions, 'subscriptions', limits.subscriptionBytesMax);
     this.retained = table(Code.retained, 'retained messages', limits.retainedBytesMax);
@@ -88,7 +100,7 @@ export class StateStore {
     this.mover = new Mover({
       counts: ({ held, key, address }) => held.counts(key, address),
       write: (to, { held, key, bytes }) => writePut(to, held.code, key, bytes),
-      stored: ({ held, key, bytes }, address) => held.restored(key, address, bytes.length),
+      stored: ({ held, key, bytes }, address) => held.moved(key, address, bytes.length),
     });
     this.cleaner = new LogCleaner({
       journal,
@@ -119,14 +131,21 @@ export class StateStore {
 
   /** Applies a record of an earlier run to the tables. */
   restore({ body }: FoundRecord, bodyAddress: number): void {
-    readItems(body, {
-      put: (code, key, at, length) => this.#table(code).restored(key, bodyAddress + at, length),
-      remove: (code, key) => this.#table(code).removed(key),
+    this.#stats.scannedBytes += body.length;
+    scanItems(body, (code, keyStart, keyEnd, at, length) => {
+      if (at < 0) this.#table(code).removed(body.toString('utf8', keyStart, keyEnd));
+      else this.#table(code).restored(body, bodyAddress, keyStart, keyEnd, at, length);
     });
+  }
+
+  /** Frees the scanned values of the tables that were not loaded. */
+  dropScanned(): void {
+    for (const { scanned } of this.#tables) scanned.clear();
   }
 
   /** Closes the files. With `inOrder`, syncs the log first. */
   async close(inOrder: boolean): Promise<void> {
+    this.dropScanned();
     await this.cleaner.quiet();
     if (inOrder) await this.log.seal(STATE_SEQUENCE).catch(() => {});
     await this.log.close();

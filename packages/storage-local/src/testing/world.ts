@@ -23,6 +23,7 @@ export class World {
   readonly clock: HandClock = new HandClock();
   readonly disk: SimulatedDisk;
   onDamage: LocalEngineOptions['onDamage'];
+  scannedBytesMax = 0;
   readonly #limits: Partial<LocalLimits>;
   readonly #random = new SeededRandom(8);
   #watched: WatchedDisk;
@@ -54,6 +55,7 @@ export class World {
       limits: this.#limits,
       onDamage: this.onDamage,
       random: this.#random,
+      scannedBytesMax: this.scannedBytesMax,
     });
     this.#engine = engine;
     const waiting: { at: number; resolve: (at: number) => void }[] = [];

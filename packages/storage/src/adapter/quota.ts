@@ -6,7 +6,10 @@ import { EngineError } from '../engine-error.ts';
 export const ITEM_BYTES = 128;
 
 /** The quota cost of storing `bytes` under `key`. */
-export function itemCost(bytes: { readonly length: number }, key: string): number {
+export function itemCost(
+  bytes: { readonly length: number },
+  key: { readonly length: number },
+): number {
   return ITEM_BYTES + bytes.length + 2 * key.length;
 }
 

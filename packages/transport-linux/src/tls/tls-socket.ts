@@ -89,7 +89,7 @@ export class TlsSocket implements SocketHost, SocketCalls, SocketOwner {
   }
 
   write(_fd: number, bytes: Uint8Array, from: number): number {
-    if (this.#isBehind) return this.#catchUp();
+    if (this.#isBehind()) return this.#catchUp();
     let at = from;
     while (at < bytes.length) {
       const isWhole = at === 0 && bytes.length <= encryptBytesMax;
@@ -108,7 +108,7 @@ export class TlsSocket implements SocketHost, SocketCalls, SocketOwner {
   }
 
   writeAll(fd: number, blocks: readonly Uint8Array[], from: number): number {
-    if (this.#isBehind) return this.#catchUp();
+    if (this.#isBehind()) return this.#catchUp();
     const { joined } = this.#codec;
     let length = 0;
     for (let index = 0; index < blocks.length && length < joined.length; index += 1) {
@@ -208,7 +208,7 @@ export class TlsSocket implements SocketHost, SocketCalls, SocketOwner {
     if ((this.#wanted & Watch.read) !== 0) this.#sockets.later(this);
   }
 
-  get #isBehind(): boolean {
+  #isBehind(): boolean {
     return this.#unsent !== null || this.#encryptedBytes > 0 || this.#writeError !== 0;
   }
 

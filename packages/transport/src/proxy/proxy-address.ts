@@ -1,4 +1,5 @@
 /** Reads the URL of a proxy. */
+import { urlCredentials } from '@godwit/runtime';
 
 export interface ProxyAddress {
   readonly kind: 'socks5' | 'http';
@@ -29,7 +30,7 @@ export function proxyAddress(url: string | URL): ProxyAddress {
   if (parsed === null || known === undefined || parsed.hostname === '' || !isBare) {
     throw new TypeError('the proxy is not of the form socks5://host:port or http://host:port');
   }
-  const [username, password] = [parsed.username, parsed.password].map(decoded);
+  const { username = '', password = '' } = urlCredentials(parsed, TypeError);
   const isTooLong = [username, password].some(part => Buffer.byteLength(part) > socksFieldBytesMax);
   if (isTooLong || username.includes(':')) {
     throw new TypeError('the user name or password of the proxy is too long, or has a colon');
@@ -41,12 +42,4 @@ export function proxyAddress(url: string | URL): ProxyAddress {
     username,
     password,
   };
-}
-
-function decoded(part: string): string {
-  try {
-    return decodeURIComponent(part);
-  } catch {
-    throw new TypeError('the user name or password of the proxy is not well encoded');
-  }
 }

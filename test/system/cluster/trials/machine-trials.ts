@@ -2,6 +2,12 @@
 import { deepEqual, equal, match, rejects } from 'node:assert/strict';
 import { readdirSync, writeFileSync } from 'node:fs';
 import { argon2Hash } from '@godwit/auth';
+import {
+  deviceCount,
+  deviceSettings,
+  Notices,
+  restoreDevices,
+} from '../devices/sleeping-devices.ts';
 import { Fleet, printed } from '../fleet.ts';
 import { busiestServer, type ServerWork } from '../log-server-load.ts';
 import { token as adminToken, launcher, type Machine } from '../machine.ts';
@@ -13,18 +19,22 @@ import { type Trials, within } from '../trial.ts';
 export const login = { username: 'ada', password: 'a password' };
 export const joined: RegExp = /this machine has joined the cluster/;
 
-/** Version 0.2.0 pauses its flows when a cluster forms, so only this version gets one. */
 const flow = '[[flows]]\nname = "echo"\nfrom = "in"\nto = "out"\n';
+
+/** Version 0.2.0 pauses its flows when a cluster forms, and so does the restore of the devices. */
+const hasFlow = (fleet: Fleet): boolean => fleet.program === launcher && deviceCount === 0;
 
 export interface Running {
   readonly fleet: Fleet;
   readonly load: NumberedLoad;
+  readonly notices: Notices;
   /** Adds a machine with the token of `init`, and waits until its logs and shares have moved. */
   join(name: string): Promise<Machine>;
 }
 
 /** Makes the first machine an ordinary broker with a user, a file of its own, and stored data. */
 async function runAlone(fleet: Fleet, first: Machine): Promise<void> {
+  const hasDevices = deviceCount > 0;
   // A cheap hash lets a thousand devices log in quickly.
   const hash = await argon2Hash(login.password, { memoryKiB: 8, passes: 1 });
   writeFileSync(first.path('users'), `ada:${hash}\n`);
@@ -33,15 +43,15 @@ async function runAlone(fleet: Fleet, first: Machine): Promise<void> {
     first.path('godwit.toml'),
     `# A broker that has run alone.
 listeners = [{ host = "0.0.0.0" }]
-authenticators = [{ type = "password", file = "users" }]
+authenticators = [{ type = "password", file = "users" }${hasDevices ? ', { type = "store" }' : ''}]
 limits.queueMessagesMax = 1_000_000
 storage.dataDir = "data"
-
+${hasDevices ? deviceSettings : ''}
 [admin]
 host = "0.0.0.0"
 port = 9090
 tokens = [{ name = "test", file = "token", scopes = ["metrics", "read", "write"] }]
-${fleet.program === launcher ? flow : ''}`,
+${hasFlow(fleet) ? flow : ''}`,
   );
   const broker = fleet.start(first, 'serve', '-c', 'godwit.toml');
   const client = await until('the broker runs', () => clientOf(first, login));
@@ -60,7 +70,9 @@ async function form(fleet: Fleet): Promise<Running> {
   await runAlone(fleet, first);
   const [, TOKEN] = await fleet.enrol(first, printed('cluster init'), /join (\S+)\n.*listening/s);
   const servers = [first, second, third].map(({ host }) => ({ host, port: 1883 }));
-  const load = new NumberedLoad(first.host, String, { ...login, servers, connectTimeout: 5_000 });
+  const newLoad = (): NumberedLoad =>
+    new NumberedLoad(first.host, String, { ...login, servers, connectTimeout: 5_000 });
+  let load = newLoad();
   await load.start();
   const command = printed('cluster join TOKEN', { TOKEN });
   await fleet.enrol(second, command, /waiting for 1 more machine/);
@@ -74,13 +86,22 @@ async function form(fleet: Fleet): Promise<Running> {
   await client.subscribeAsync('from');
   equal(await retained, 'the single broker');
   await client.endAsync();
-  if (fleet.program === launcher) await expectFlow(third);
+  if (hasFlow(fleet)) await expectFlow(third);
+  const notices = new Notices();
+  if (deviceCount > 0) {
+    await load.stop();
+    await restoreDevices(fleet);
+    await notices.send(first);
+    await fleet.healthy();
+    load = newLoad();
+    await load.start();
+  }
   const join = async (name: string): Promise<Machine> => {
     const machine = await fleet.add(name);
     await within(60, `${name} joined`, fleet.enrol(machine, command, joined));
     return machine;
   };
-  return { fleet, load, join };
+  return { fleet, load, notices, join };
 }
 
 async function expectFlow(machine: Machine): Promise<void> {
@@ -113,12 +134,13 @@ async function leave({ fleet }: Running, machine: Machine): Promise<void> {
   fleet.members = fleet.members.filter(one => one !== machine);
 }
 
-export async function expectNoLoss({ fleet, load }: Running): Promise<void> {
+export async function expectNoLoss({ fleet, load, notices }: Running): Promise<void> {
   await fleet.healthy();
   await load.flows();
   await load.stop();
   equal(await load.readQueue(), load.sent);
   console.log(`all ${load.sent} acknowledged messages arrived, online and from the queue`);
+  await notices.expectAll(fleet.members[0]);
 }
 
 /** A killed log server comes back; a killed node takes its server along, and keeps its copies. */

@@ -29,7 +29,11 @@ function advisedJoin(refusal: string, token: string): string[] {
 }
 
 /** Restarts a machine with another version, and waits until only the versions differ. */
-async function install({ fleet, load }: Running, machine: Machine, program: string): Promise<void> {
+async function install(
+  { fleet, load, notices }: Running,
+  machine: Machine,
+  program: string,
+): Promise<void> {
   equal(await machine.node.stop('SIGTERM'), 0);
   fleet.program = program;
   await fleet.enrol(machine, serve, /joining the cluster/);
@@ -41,6 +45,7 @@ async function install({ fleet, load }: Running, machine: Machine, program: stri
     return true;
   });
   await load.flows();
+  await notices.send(machine);
 }
 
 const checkout = process.env.PREVIOUS_CHECKOUT;

@@ -40,7 +40,11 @@ export function named(broker: Broker, noun: Noun, name: string): Listed {
 }
 
 /** Adds whether the API has defined the stream or queue, and can change it. */
-export function withOrigin({ settings }: AdminSystem, noun: Noun, one: Listed): object {
+export function withOrigin<T extends Listed>(
+  { settings }: AdminSystem,
+  noun: Noun,
+  one: T,
+): T & { isStored: boolean } {
   return { ...one, isStored: settings?.get({ kind: `${noun}s`, name: one.name }) !== undefined };
 }
 
@@ -71,7 +75,7 @@ export function definitionRoutes(noun: Noun, shape: z.ZodRawShape): ApiRoute[] {
         const { broker, settings } = system;
         const { name } = input.params;
         if (settings?.get({ kind, name }) !== undefined) {
-          return { state: 'gone', ...(await changeSetting(input, system, kind, null)) };
+          return { state: 'gone' as const, ...(await changeSetting(input, system, kind, null)) };
         }
         if (named(broker, noun, name).state !== 'gone') {
           const place = settings?.placeInFile({ kind, name }) ?? 'the configuration';
@@ -81,7 +85,7 @@ export function definitionRoutes(noun: Noun, shape: z.ZodRawShape): ApiRoute[] {
         if (input.call.req.header('if-match'))
           throw new Problem(412, `the ${noun} ${name} is gone`);
         if (!input.query.dryRun) await done(broker[kind].remove(name));
-        return { state: 'deleted' };
+        return { state: 'deleted' as const };
       },
     }),
   ];

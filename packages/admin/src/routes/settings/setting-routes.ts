@@ -1,6 +1,7 @@
 /** The routes that all kinds of stored settings share, and builders for the routes of one kind. */
 import { z } from 'zod';
 import type { AdminSystem } from '../../admin-system.ts';
+import type { SettingsAnswer, StoredAnswer } from '../../answers.ts';
 import { type AuditChange, noteChanges } from '../../audit-entry.ts';
 import { Problem, type ProblemStatus } from '../../http/problem.ts';
 import { type ApiRoute, type RouteInput, route } from '../../http/route.ts';
@@ -39,7 +40,7 @@ const impact = z.object({
     .describe('The first 100, each with subscriptions, will and recent topics that it would lose.'),
 });
 
-export const settingOutcome: z.ZodType = z.object({
+export const settingOutcome: z.ZodType<Pick<SettingsAnswer, 'changes'>> = z.object({
   changes: z.array(
     z.object({
       ...named,
@@ -129,7 +130,7 @@ export function changeSetting(
   system: AdminSystem,
   kind: string,
   document: SettingDocument | null,
-): Promise<object> {
+): Promise<SettingsAnswer> {
   const { req } = input.call;
   const ifMatch = req.header('if-none-match') === '*' ? null : req.header('if-match');
   return changeSettings(input, system, [{ kind, name: input.params.name, document, ifMatch }]);
@@ -140,7 +141,7 @@ export async function changeSettings(
   input: RouteInput,
   system: AdminSystem,
   wanted: readonly SettingChange[],
-): Promise<object> {
+): Promise<SettingsAnswer> {
   const settings = settingsOf(system);
   const isDryRun = isDry(input);
   if (isDryRun) input.skipAudit();
@@ -191,7 +192,7 @@ export async function storedFields(
   input: RouteInput,
   system: AdminSystem,
   kind: string,
-): Promise<object> {
+): Promise<Required<StoredAnswer>> {
   const setting = { kind, name: input.params.name };
   const stored = system.settings?.get(setting);
   if (stored !== undefined) input.call.header('etag', stored.etag);

@@ -1,6 +1,6 @@
 /** Routes that record and revoke the certificates of a stored user. The broker never sees a key. */
 import { z } from 'zod';
-import type { AdminSystem, UserChange, UserInfo } from '../../admin-system.ts';
+import type { AdminSystem, UserCertificate, UserChange, UserInfo } from '../../admin-system.ts';
 import { noteChanges } from '../../audit-entry.ts';
 import { Problem } from '../../http/problem.ts';
 import { type ApiRoute, type RouteInput, route } from '../../http/route.ts';
@@ -63,7 +63,7 @@ async function change(
   { params: { name }, note }: RouteInput,
   system: AdminSystem,
   certificates: UserChange['certificates'],
-): Promise<object> {
+): Promise<{ items: readonly UserCertificate[] }> {
   const users = storeWith(system, name);
   let before: UserInfo | undefined;
   await done(

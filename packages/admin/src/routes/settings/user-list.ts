@@ -2,6 +2,8 @@
 import type { ConnectRequest } from '@godwit/broker';
 import type { AdminSystem, UserInfo } from '../../admin-system.ts';
 import type { UserAnswer } from '../../broker-answers.ts';
+import type { List } from '../../http/pager.ts';
+import { endsOfUser } from '../../stats/login-alarms.ts';
 
 /** Upper bound on the users that are sorted, because sorting blocks the event loop. */
 export const sortedMax = 20_000;
@@ -10,38 +12,70 @@ const topicsShownMax = 3;
 /** Users that are counted before other work gets a turn. */
 const countedAtOnce = 5000;
 
-export function* allUsers(system: AdminSystem): Generator<UserInfo, void, undefined> {
-  yield* system.users?.list() ?? [];
+interface UserQuery {
+  readonly search?: string | undefined;
+  readonly expiring?: boolean | undefined;
+  readonly sort?: 'name' | undefined;
+}
+
+/** A user whose record is not decoded yet. */
+type NamedUser = Pick<UserInfo, 'name' | 'file'>;
+
+/** The users that a query selects. More than {@link sortedMax} users keep their stored order. */
+export function userList(system: AdminSystem, query: UserQuery): List<NamedUser> {
+  const search = query.search?.toLowerCase() ?? '';
+  const isExpiring = (one: UserInfo): boolean =>
+    one.oldPassword !== undefined || endsOfUser(one, system.clock.wallMs()).length > 0;
+  const isWanted = (one: NamedUser): boolean =>
+    one.name.toLowerCase().includes(search) &&
+    (!query.expiring ||
+      (system.users?.hasEnds !== false && infosOf(system, [one]).some(isExpiring)));
+  const size = search === '' && !query.expiring ? (system.users?.size ?? 0) : 0;
+  // A large store need not be walked if all of its users are wanted.
+  const known = size > sortedMax ? size : 0;
+  const found: NamedUser[] = [];
+  let total = known;
+  return {
+    name: 'users',
+    isWanted,
+    async count() {
+      let seen = 0;
+      for (const user of known > 0 ? fileUsers(system) : allUsers(system)) {
+        seen += 1;
+        if (seen % countedAtOnce === 0) await new Promise<void>(next => system.clock.defer(next));
+        if (!isWanted(user)) continue;
+        total += 1;
+        if (total <= sortedMax) found.push(user);
+      }
+      return total;
+    },
+    items() {
+      if (total > sortedMax || !query.sort) return allUsers(system);
+      // The collator sorts `meter2` before `meter10`.
+      const { compare } = new Intl.Collator('en', { numeric: true });
+      return found.sort((a, b) => compare(a.name, b.name));
+    },
+  };
+}
+
+/** Decodes users. Those that were removed meanwhile are left out. */
+export function infosOf({ users }: AdminSystem, named: readonly NamedUser[]): UserInfo[] {
+  return named.flatMap(({ name, file }) =>
+    file === undefined ? (users?.get(name) ?? []) : { name, groups: [], file },
+  );
+}
+
+function* allUsers(system: AdminSystem): Generator<NamedUser, void, undefined> {
+  const { users } = system;
+  if (users?.records) for (const name of users.records.keys()) yield { name };
+  else yield* users?.list() ?? [];
+  yield* fileUsers(system);
+}
+
+function* fileUsers(system: AdminSystem): Generator<NamedUser, void, undefined> {
   for (const { file, names } of system.passwordFiles?.() ?? []) {
-    for (const name of names()) yield { name, groups: [], file };
+    for (const name of names()) yield { name, file };
   }
-}
-
-export async function countUsers(
-  system: AdminSystem,
-  isWanted: (user: UserInfo) => boolean,
-): Promise<number> {
-  let [seen, count] = [0, 0];
-  for (const user of allUsers(system)) {
-    seen += 1;
-    count += Number(isWanted(user));
-    if (seen % countedAtOnce === 0) await new Promise<void>(next => system.clock.defer(next));
-  }
-  return count;
-}
-
-/** Sorts `meter2` before `meter10`. More than {@link sortedMax} users keep their stored order. */
-export function sortedUsers(
-  system: AdminSystem,
-  isWanted: (user: UserInfo) => boolean,
-): Iterable<UserInfo> {
-  const first = allUsers(system)
-    .filter(isWanted)
-    .take(sortedMax + 1)
-    .toArray();
-  if (first.length > sortedMax) return allUsers(system);
-  const { compare } = new Intl.Collator('en', { numeric: true });
-  return first.sort((a, b) => compare(a.name, b.name));
 }
 
 /** A client of this user, for asking about its rights. */

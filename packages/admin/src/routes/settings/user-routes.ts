@@ -5,12 +5,11 @@ import type { UserInfo } from '../../admin-system.ts';
 import { noteChanges } from '../../audit-entry.ts';
 import { Problem } from '../../http/problem.ts';
 import { type ApiRoute, type RouteInput, route } from '../../http/route.ts';
-import { endsOfUser } from '../../stats/login-alarms.ts';
 import { changeOf, refuseFileUser, storeOf, storeWith } from '../../users/user-changes.ts';
 import { done } from '../done.ts';
 import { pageQuery } from '../paging.ts';
 import { lifetime, oldPasswordUntilMs, userCertificate } from './credential-fields.ts';
-import { allUsers, countUsers, loginOf, sortedMax, sortedUsers, withAccess } from './user-list.ts';
+import { infosOf, loginOf, sortedMax, userList, withAccess } from './user-list.ts';
 
 const importedMax = 10_000;
 const text = z.string().min(1).max(65_535);
@@ -82,20 +81,11 @@ export const userRoutes: readonly ApiRoute[] = [
       hasStore: z.boolean().describe('Whether users can be added.'),
     }),
     async run({ query }, system, { pager }) {
-      const search = query.search?.toLowerCase() ?? '';
       if (!system.passwordFiles?.().length) storeOf(system);
-      const isWanted = (one: UserInfo): boolean =>
-        one.name.toLowerCase().includes(search) &&
-        (!query.expiring ||
-          one.oldPassword !== undefined ||
-          endsOfUser(one, system.clock.wallMs()).length > 0);
-      const items = () => (query.sort ? sortedUsers(system, isWanted) : allUsers(system));
-      const page = await pager.page(
-        { name: 'users', items, isWanted, count: () => countUsers(system, isWanted) },
-        query,
-      );
-      const shown = query.access ? await withAccess(system, page.items) : page.items;
-      return { ...page, items: shown, hasStore: system.users !== null };
+      const page = await pager.page(userList(system, query), query);
+      const users = infosOf(system, page.items);
+      const shown = query.access ? await withAccess(system, users) : users;
+      return { ...page, items: shown, total: page.total!, hasStore: system.users !== null };
     },
   }),
   route({

@@ -8,9 +8,7 @@ import { EntryView } from '../../format/entry-format.ts';
 import type { ProgressMark } from '../../format/progress-mark.ts';
 import { writeWill } from '../../format/will-record.ts';
 import { encodeMessage } from '../../message/encode-message.ts';
-import { isLocalTopic } from '../../routing/reserved-topic.ts';
 import type { SubscriptionOptions } from '../../routing/subscription.ts';
-import type { StoredDelivery } from '../../session/delivery.ts';
 import type { Session } from '../../session/session.ts';
 import { type ShareMove, shareOf } from '../../shares/share-map.ts';
 import { type Deadline, tickMs } from '../../time/timer-wheel.ts';
@@ -18,6 +16,7 @@ import { type MeshContext, settled } from '../peers/mesh-context.ts';
 import { noBytes } from '../peers/requests.ts';
 import { entryOf, targetOf } from '../wire/carried-entry.ts';
 import { writeParcel } from '../wire/frames.ts';
+import { type Queued, queuedEntries } from './queued-entries.ts';
 
 export interface MovedSubscription extends SubscriptionOptions {
   readonly filter: string;
@@ -44,11 +43,15 @@ export interface MovedSession {
   readonly lastNumber: number;
 }
 
+/** A queued message. Its block is an entry with a target for `clientId`, then one for each of `others`. */
+export interface MovedMessage {
+  readonly kind: 'message';
+  readonly clientId: string;
+  readonly others?: readonly string[];
+}
+
 /** Describes one block of a batch. */
-export type MovedItem =
-  | MovedSession
-  | { readonly kind: 'message'; readonly clientId: string }
-  | { readonly kind: 'retained' };
+export type MovedItem = MovedSession | MovedMessage | { readonly kind: 'retained' };
 
 export interface MovedBatch {
   readonly move: number;
@@ -58,15 +61,13 @@ export interface MovedBatch {
 const batchBytes = 1024 * 1024;
 const copyRounds = 3;
 const itemBytes = 256;
-/** Retained topics that are looked at before other work gets a turn. */
-const topicsAtOnce = 4096;
 
 export class ShareExport {
   /** The retained topics of the shares. */
   readonly topics: Set<string> = new Set();
   readonly #context: MeshContext;
   readonly #move: ShareMove;
-  readonly #shares: ReadonlySet<number>;
+  readonly #takesLists: boolean;
   readonly #send: (batch: Uint8Array) => Promise<unknown>;
   readonly #unsentTopics = new Set<string>();
   /** The number of the last message that was copied, for each session. */
@@ -76,43 +77,42 @@ export class ShareExport {
   #blocks: Uint8Array[] = [];
   #bytes = 0;
 
-  /** @param send resolves when the next home has stored the batch */
+  /**
+   * @param takesLists the next home takes one message for a list of sessions
+   * @param send resolves when the next home has stored the batch
+   */
   constructor(
     context: MeshContext,
     move: ShareMove,
+    takesLists: boolean,
     send: (batch: Uint8Array) => Promise<unknown>,
   ) {
     this.#context = context;
     this.#move = move;
-    this.#shares = new Set(move.shares);
+    this.#takesLists = takesLists;
     this.#send = send;
+    // The map names the move already, so these shares get no new session.
+    const shares = new Set(move.shares);
+    for (const session of context.sessions.values())
+      if (shares.has(shareOf(session.clientId))) this.#copiedUpTo.set(session, 0);
   }
 
-  /** Notes that a topic's retained message exists or has changed. */
+  /** Notes that a retained message of the shares exists or has changed. */
   noteTopic(topic: string): void {
-    if (!this.#shares.has(shareOf(topic)) || isLocalTopic(topic)) return;
     this.topics.add(topic);
     this.#unsentTopics.add(topic);
   }
 
   /** The sessions of the shares. */
   sessions(): Session[] {
-    return [...this.#context.sessions.values()].filter(({ clientId }) =>
-      this.#shares.has(shareOf(clientId)),
-    );
+    return [...this.#copiedUpTo.keys()].filter(session => this.#exists(session));
   }
 
   /** The clients must have been disconnected. */
   async firstPass(): Promise<void> {
-    const { retained, clock } = this.#context;
-    for (const session of this.sessions()) this.#copiedUpTo.set(session, 0);
+    for (const session of this.#copiedUpTo.keys())
+      if (!this.#exists(session)) this.#copiedUpTo.delete(session);
     await this.#context.durability!.redelivered;
-    let seen = 0;
-    for (const message of retained.all(clock)) {
-      if (message !== null) this.noteTopic(message.topic);
-      seen += 1;
-      if (seen % topicsAtOnce === 0) await new Promise<void>(go => clock.defer(go));
-    }
     // Each round copies what arrived during the one before, which leaves less for the pause.
     for (let round = 0; round < copyRounds; round += 1) await this.#copyMessages();
   }
@@ -127,9 +127,7 @@ export class ShareExport {
     await this.#copyMessages();
     for (const { session, subscriptions } of sessions) {
       if (durableOf(session)!.isOver) throw new Error('a session has ended while it was moving');
-      const item = this.#describe(session, subscriptions);
-      this.#bytes += JSON.stringify(item).length;
-      await this.#add(item, willOf(session));
+      await this.#add(this.#describe(session, subscriptions), willOf(session));
     }
     await this.#flush();
   }
@@ -142,39 +140,31 @@ export class ShareExport {
         encodeMessage({ topic, payload: noBytes, qos: 0, retain: true }, '');
       await this.#add({ kind: 'retained' }, entryOf(message));
     }
-    for (const [session, after] of this.#copiedUpTo) await this.#copyQueue(session, after);
+    for (const [at, deliveries] of queuedEntries(this.#copiedUpTo)) {
+      const entry = await this.#context.durability!.engine.accepts.read(at);
+      // The engine may reuse the entry's memory while a batch is sent.
+      this.#view.read(this.#takesLists ? entry : new Uint8Array(entry));
+      if (this.#takesLists) await this.#addMessage(deliveries);
+      else for (const one of deliveries) await this.#addMessage([one]);
+    }
     await this.#flush();
   }
 
-  async #copyQueue(session: Session, after: number): Promise<void> {
-    const { waiting, nextNumber } = durableOf(session)!.queue;
-    if (session.load === 0 || nextNumber === after + 1) return;
-    const cells: number[] = [];
-    const note = (number: number, at: number, place: number): void => {
-      if (number > after && at !== 0) cells.push(number, at, place);
-    };
-    const inFlight: StoredDelivery[] = [];
-    session.outbound.inOrder(
-      (_id, _state, delivery) => void inFlight.push(delivery as StoredDelivery),
-    );
-    for (const { number, at, place } of inFlight.sort((a, b) => a.number - b.number))
-      note(number, at, place);
-    const firstWaiting = cells.length;
-    waiting.forEach(note);
+  /** Adds the message of the entry that was read last. */
+  #addMessage(deliveries: readonly Queued[]): Promise<void> {
     const view = this.#view;
-    for (let i = 0; i < cells.length; i += 3) {
-      const [number, at, place] = cells.slice(i, i + 3);
-      const isDropped = i >= firstWaiting && (waiting.length === 0 || number < waiting.number);
-      if (isDropped) continue;
-      view.read(await this.#context.durability!.engine.accepts.read(at));
-      view.targetAt(offsetOf(place));
-      view.readMessage();
+    const targets = deliveries.map(({ session, number, place }) => {
       this.#copiedUpTo.set(session, number);
-      await this.#add(
-        { kind: 'message', clientId: session.clientId },
-        entryOf(view.message, targetOf(view)),
-      );
-    }
+      view.targetAt(offsetOf(place));
+      return { ...targetOf(view), number };
+    });
+    view.readMessage();
+    const [clientId, ...others] = deliveries.map(({ session }) => session.clientId);
+    return this.#add({ kind: 'message', clientId, others }, entryOf(view.message, targets));
+  }
+
+  #exists(session: Session): boolean {
+    return this.#context.sessions.get(session.clientId) === session;
   }
 
   #describe(session: Session, subscriptions: readonly MovedSubscription[]): MovedSession {
@@ -207,7 +197,7 @@ export class ShareExport {
   async #add(item: MovedItem, block: Uint8Array): Promise<void> {
     this.#items.push(item);
     this.#blocks.push(block);
-    this.#bytes += itemBytes + block.length + (item.kind === 'message' ? item.clientId.length : 0);
+    this.#bytes += itemBytes + block.length + JSON.stringify(item).length;
     if (this.#bytes >= batchBytes) await this.#flush();
   }
 

@@ -1,5 +1,6 @@
 /** Stores the sessions and retained messages of shares that are moving to this home. */
 import { Attributes } from '../../attributes/attributes.ts';
+import { Accepted } from '../../durable/acceptor.ts';
 import type { Durability } from '../../durable/durability.ts';
 import { durableOf } from '../../durable/durable-session.ts';
 import { nobody } from '../../durable/recovery.ts';
@@ -14,7 +15,7 @@ import { type ShareMove, shareOf } from '../../shares/share-map.ts';
 import { type MeshContext, settled } from '../peers/mesh-context.ts';
 import { targetOf, viewOf } from '../wire/carried-entry.ts';
 import { demand } from '../wire/frames.ts';
-import type { MovedBatch, MovedSession } from './share-export.ts';
+import type { MovedBatch, MovedMessage, MovedSession } from './share-export.ts';
 
 const anyOptions = { qos: 0, noLocal: false, retainAsPublished: false, identifier: 0 } as const;
 
@@ -49,7 +50,7 @@ export class ShareImport {
     const writes = items.map(async (item, i) => {
       if (item.kind === 'session') await this.#addState(item, blocks[i]);
       else if (item.kind === 'retained') await this.#addRetained(viewOf(blocks[i], leadMs).message);
-      else this.#addMessage(this.#session(item.clientId), viewOf(blocks[i], leadMs));
+      else this.#addMessage(item, viewOf(blocks[i], leadMs));
     });
     await Promise.all([...writes, settled(this.#durability)]);
   }
@@ -87,13 +88,21 @@ export class ShareImport {
   }
 
   /** A message keeps its number, and with it the packet identifier that its client may know. */
-  #addMessage(session: Session, entry: EntryView): void {
+  #addMessage({ clientId, others = [] }: MovedMessage, entry: EntryView): void {
     const { message } = entry;
-    const { number, qos, retain, identifiers, share } = targetOf(entry);
-    const durable = durableOf(session)!;
-    durable.queue.nextNumber = number;
-    requireRoom(durable.store(message, qos, retain, identifiers, share));
-    if (retain) this.#sessions.get(session)!.add(message.topic);
+    const { acceptor } = this.#durability;
+    const sessions = [clientId, ...others].map(id => this.#session(id));
+    demand(sessions.length === entry.targetCount, 'number of receivers');
+    acceptor.begin(message);
+    for (const session of sessions) {
+      const { number, qos, retain, identifiers, share } = targetOf(entry);
+      const durable = durableOf(session)!;
+      durable.queue.nextNumber = number;
+      durable.store(message, qos, retain, identifiers, share);
+      if (retain) this.#sessions.get(session)!.add(message.topic);
+      entry.nextTarget();
+    }
+    requireRoom(acceptor.commit(message, false, null, 0, 0) === Accepted.offered);
   }
 
   async #addState(moved: MovedSession, will: Uint8Array): Promise<void> {

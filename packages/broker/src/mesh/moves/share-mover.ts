@@ -10,8 +10,7 @@ import {
   plannedMoves,
   type ShareMap,
   type ShareMove,
-  shareCount,
-  shareOf,
+  sharesOf,
   withMove,
 } from '../../shares/share-map.ts';
 import type { PeerTable } from '../peers/peer-table.ts';
@@ -19,10 +18,11 @@ import { noBytes, type Requests } from '../peers/requests.ts';
 import { causeText } from '../wire/cause-text.ts';
 import { writeParcel } from '../wire/frames.ts';
 import { ShareExport } from './share-export.ts';
+import { ShareTopics } from './share-topics.ts';
 import type { ShareTransit } from './share-transit.ts';
 import type { WillTransfer } from './will-transfer.ts';
 
-/** A step takes no more shares once it has this many sessions. That keeps its pause short. */
+/** A step takes the shares of about this many sessions. That keeps its pause short. */
 const sessionsPerMove = 1000;
 /** The least time between two steps, in which the publishers catch up. */
 const restMs = 20;
@@ -36,6 +36,7 @@ export class ShareMover {
   readonly #requests: Requests;
   readonly #transit: ShareTransit;
   readonly #wills: WillTransfer;
+  readonly #topics: ShareTopics;
   readonly #replace: (next: ShareMap) => Promise<boolean>;
   #plan: { readonly map: ShareMap; readonly moves: PlannedMove[] } | null = null;
   #isBusy = false;
@@ -55,6 +56,7 @@ export class ShareMover {
     this.#requests = requests;
     this.#transit = transit;
     this.#wills = wills;
+    this.#topics = new ShareTopics(table.context);
     this.#replace = replace;
   }
 
@@ -67,7 +69,11 @@ export class ShareMover {
   /** Begins a step if it is this home's turn, or calls off a move whose home does not drive it. */
   check(): void {
     const { map, peers, settings, context, timers } = this.#table;
-    if (this.#isBusy || timers.isStopped || !map.homes.includes(settings.self)) return;
+    if (this.#isBusy) return;
+    const [next] = map.move === null ? this.plan : [];
+    const hasTurn = next?.from === settings.self && this.#table.isComplete;
+    if (!hasTurn) this.#topics.clear();
+    if (timers.isStopped || !map.homes.includes(settings.self)) return;
     if (map.move !== null) {
       if (!peers.get(map.move.from)?.isKnown)
         void this.#run(() => this.#replace(withMove(map, null)));
@@ -77,9 +83,7 @@ export class ShareMover {
       void this.#run(() => this.#wills.send());
       return;
     }
-    const [next] = this.plan;
-    if (next?.from !== settings.self || !this.#table.isComplete) return;
-    if (context.clock.monotonicMs() >= this.#notBeforeMs)
+    if (hasTurn && context.clock.monotonicMs() >= this.#notBeforeMs)
       void this.#run(() => this.#step(map, next));
   }
 
@@ -90,6 +94,7 @@ export class ShareMover {
     try {
       await work();
     } catch (error) {
+      this.#topics.clear();
       const warning = `shares cannot move for now: ${causeText(error)}`;
       if (warning !== this.#lastWarning && !timers.isStopped) settings.onWarning(warning);
       this.#lastWarning = warning;
@@ -102,13 +107,15 @@ export class ShareMover {
   }
 
   async #step(map: ShareMap, planned: PlannedMove): Promise<void> {
-    const { retained, clock } = this.#table.context;
-    await this.#askAll('$move-ready', noBytes);
+    const { clock } = this.#table.context;
+    const answers = await this.#askAll('$move-ready', noBytes);
+    const takesLists = answers.every(({ length }) => length > 0);
+    await this.#topics.find(planned.shares);
     const shares = this.#portion(planned.shares);
     const move: ShareMove = { ...planned, shares, id: map.version + 1, isPaused: false };
     if (!(await this.#replace(withMove(map, move)))) return;
     try {
-      await this.#carryOut(move);
+      await this.#carryOut(move, takesLists);
       this.completed += 1;
       this.#retryMs = 0;
       this.#lastWarning = '';
@@ -117,24 +124,24 @@ export class ShareMover {
       this.#retryMs = Math.min(retryMaxMs, 2 * this.#retryMs + 500);
       this.#notBeforeMs = clock.monotonicMs() + this.#retryMs;
       throw error;
-    } finally {
-      retained.onPut = null;
     }
   }
 
-  async #carryOut(move: ShareMove): Promise<void> {
+  async #carryOut(move: ShareMove, takesLists: boolean): Promise<void> {
     const table = this.#table;
     const { context, settings } = table;
     const askNextHome = async (service: string, body: Uint8Array): Promise<void> => {
       await this.#requests.ask(move.to, service, body, 5 * settings.leaseMs);
       this.#transit.moveOf(move.id);
     };
-    const copy = new ShareExport(context, move, batch => askNextHome('$move-batch', batch));
+    const copy = new ShareExport(context, move, takesLists, batch =>
+      askNextHome('$move-batch', batch),
+    );
     if (move.shares.length > 0) await this.#transit.begin(this.#transit.moveOf(move.id), copy);
     const details = settings.notifies() ? {} : null;
     for (const session of copy.sessions())
       connectionOf(session)?.disconnect(ReasonCode.serverBusy, details);
-    context.retained.onPut = topic => copy.noteTopic(topic);
+    this.#topics.take(move.shares, topic => copy.noteTopic(topic));
     await copy.firstPass();
     await this.#advance(move, map => withMove(map, { ...move, isPaused: true }));
     const pausedAtMs = context.clock.monotonicMs();
@@ -156,7 +163,7 @@ export class ShareMover {
     if (!(await this.#replace(change(this.#table.map)))) throw new Error('the move was called off');
   }
 
-  #askAll(service: string, body: Uint8Array): Promise<unknown> {
+  #askAll(service: string, body: Uint8Array): Promise<Uint8Array[]> {
     const { map, settings } = this.#table;
     return Promise.all(
       map.homes.map(home => this.#requests.ask(home, service, body, settings.leaseMs)),
@@ -165,16 +172,8 @@ export class ShareMover {
 
   /** The shares for one step. */
   #portion(shares: readonly number[]): number[] {
-    const { context, settings } = this.#table;
-    const counts = new Uint32Array(shareCount);
-    for (const { clientId } of context.sessions.values()) counts[shareOf(clientId)] += 1;
-    const portion: number[] = [];
-    let sessions = 0;
-    for (const share of shares.slice(0, settings.sharesPerMove)) {
-      if (sessions >= sessionsPerMove) break;
-      portion.push(share);
-      sessions += counts[share];
-    }
-    return portion;
+    const { context, settings, map } = this.#table;
+    const perShare = context.sessions.size / sharesOf(map, settings.self).length;
+    return shares.slice(0, Math.min(settings.sharesPerMove, Math.ceil(sessionsPerMove / perShare)));
   }
 }

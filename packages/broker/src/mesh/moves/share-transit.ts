@@ -14,6 +14,7 @@ import { noBytes, type Requests } from '../peers/requests.ts';
 import { readParcel } from '../wire/frames.ts';
 import type { MovedBatch } from './share-export.ts';
 import { ShareImport } from './share-import.ts';
+import { eachTopic, keysAtOnce } from './share-topics.ts';
 
 /** This home's copy of the moving shares. */
 interface Copy {
@@ -55,7 +56,11 @@ export class ShareTransit {
         await run(body);
         return noBytes;
       });
-    serve('$move-ready', () => this.#checkReady());
+    requests.serve('$move-ready', () => {
+      this.#checkReady();
+      // Version 0.3.0 answers with no bytes, and takes a message for only one session at a time.
+      return Uint8Array.of(1);
+    });
     serve('$move-quiet', body => this.#becomeQuiet(readParcel<number>(body)[0]));
     serve('$move-batch', body => this.#import(...readParcel<MovedBatch>(body)));
     serve('$move-announce', filtersKnown);
@@ -106,17 +111,24 @@ export class ShareTransit {
    * @returns a function that deletes it
    * @throws EngineError if no interrupted move explains the data
    */
-  findLeftovers(): () => void {
+  async findLeftovers(): Promise<() => void> {
     const table = this.#table;
-    const { sessions, retained, clock } = table.context;
+    const { sessions, clock } = table.context;
     this.#owned = this.#ownedNow();
     const notes = table.records.names(notePrefix);
     const noted = new Set(notes.flatMap(note => note.split('/')[2].split(',').map(Number)));
-    const foreign = [...sessions.values()].filter(({ clientId }) => !table.owns(clientId));
+    const foreign: Session[] = [];
+    let seen = 0;
+    for (const session of sessions.values()) {
+      if (!table.owns(session.clientId)) foreign.push(session);
+      seen += 1;
+      if (seen % keysAtOnce === 0) await new Promise<void>(go => clock.defer(go));
+    }
     const topics: string[] = [];
-    for (const message of table.map.homes.length > 1 ? retained.all(clock) : []) {
-      if (message && !table.owns(message.topic) && !isLocalTopic(message.topic))
-        topics.push(message.topic);
+    if (table.map.homes.length > 1) {
+      await eachTopic(table.context, topic => {
+        if (!table.owns(topic) && !isLocalTopic(topic)) topics.push(topic);
+      });
     }
     const keys = [...foreign.map(({ clientId }) => clientId), ...topics];
     const stray = keys.find(key => !noted.has(shareOf(key)));

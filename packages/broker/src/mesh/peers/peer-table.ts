@@ -1,4 +1,6 @@
 /** A home's view of its mesh: the share map, the peers, and which of them it knows the filters of. */
+
+import { Serializer } from '@godwit/runtime';
 import { isLocalTopic } from '../../routing/reserved-topic.ts';
 import { homeOf, type ShareMap, shareOf } from '../../shares/share-map.ts';
 import { type ForwardedMessage, Kind } from '../wire/frames.ts';
@@ -48,7 +50,7 @@ export class PeerTable {
   #firstLeaseEndMs = Number.POSITIVE_INFINITY;
   #isDeciding = false;
   #isOpen = false;
-  #reconciled: Promise<void> = Promise.resolve();
+  readonly #reconciles = new Serializer();
 
   constructor(context: MeshContext, settings: MeshSettings, handlers: TableHandlers) {
     this.context = context;
@@ -162,9 +164,7 @@ export class PeerTable {
 
   /** Adds and removes peers until they match the map. Rejects with `EngineError`. */
   reconcile(): Promise<void> {
-    const done = this.#reconciled.then(() => this.#reconcile());
-    this.#reconciled = done.catch(() => {});
-    return done;
+    return this.#reconciles.run(() => this.#reconcile());
   }
 
   async #reconcile(): Promise<void> {

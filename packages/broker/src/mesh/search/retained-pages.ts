@@ -3,6 +3,8 @@
 import { parseTopicFilter } from '@godwit/protocol';
 import { Serializer } from '@godwit/runtime';
 import type { Message } from '../../message/message.ts';
+import { clientIdOf } from '../../presence/presence-record.ts';
+import { homeOf } from '../../shares/share-map.ts';
 import { PageTurns } from '../peers/page-turns.ts';
 import type { PeerTable } from '../peers/peer-table.ts';
 import { noBytes, type Requests } from '../peers/requests.ts';
@@ -14,6 +16,13 @@ export interface RetainedBatch {
   readonly messages: Message[];
   /** Names the search when its next page is asked for; 0 after the last page. */
   readonly cursor: number;
+}
+
+/** The messages that a search asks for. */
+export interface Wanted {
+  readonly filter: string;
+  /** Leaves out the presence records of other homes' clients. Version 0.3.0 sends them anyway. */
+  readonly isOwnPresence: boolean | undefined;
 }
 
 type Walk = Generator<Message | null, void, undefined>;
@@ -42,9 +51,11 @@ export class RetainedPages {
     const turns = new PageTurns(table);
     requests.serve('$retained', async (body, from) => {
       await barriers.catchingUp;
-      const [[filter, cursor]] = readParcel<[string, number]>(body);
+      const [[filter, cursor, isOwnPresence]] = readParcel<[string, number, boolean?]>(body);
       return await turns.run(from, isLate =>
-        this.#inTurn(() => this.#page(from, filter, cursor, isLate ? 0 : pageBytes)),
+        this.#inTurn(() =>
+          this.#page(from, { filter, isOwnPresence }, cursor, isLate ? 0 : pageBytes),
+        ),
       );
     });
     requests.serve('$retained-end', body => {
@@ -54,12 +65,12 @@ export class RetainedPages {
   }
 
   /** @param cursor 0 for the first page */
-  async fetch(home: string, filter: string, cursor: number): Promise<RetainedBatch> {
+  async fetch(home: string, wanted: Wanted, cursor: number): Promise<RetainedBatch> {
     const { settings } = this.#table;
     const answer = await this.#requests.ask(
       home,
       '$retained',
-      writeParcel([filter, cursor]),
+      writeParcel([wanted.filter, cursor, wanted.isOwnPresence]),
       10 * settings.leaseMs,
     );
     const [next, entries] = readParcel<number>(answer);
@@ -90,7 +101,12 @@ export class RetainedPages {
     });
   }
 
-  #page(from: string, filter: string, cursor: number, bytesMax: number): Uint8Array {
+  #page(
+    from: string,
+    { filter, isOwnPresence }: Wanted,
+    cursor: number,
+    bytesMax: number,
+  ): Uint8Array {
     const { retained, clock } = this.#table.context;
     demand(parseTopicFilter(filter)?.share === null, 'filter');
     const key = `${from}/${filter}`;
@@ -106,6 +122,7 @@ export class RetainedPages {
       this.#steps += message === null ? missSteps : 1;
       // The copies of a share that is still moving here do not count yet.
       if (message === null || !this.#table.owns(message.topic)) continue;
+      if (isOwnPresence && homeOf(this.#table.map, clientIdOf(message.topic)) !== from) continue;
       entries.push(entryOf(message));
       bytes += message.size;
       this.#steps += message.size >>> 10;

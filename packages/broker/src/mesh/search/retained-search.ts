@@ -11,7 +11,7 @@ import { Fifo } from '../peers/fifo.ts';
 import type { PeerTable } from '../peers/peer-table.ts';
 import { Signal } from '../peers/waiting.ts';
 import type { Barriers } from '../traffic/barriers.ts';
-import { pageBytes, type RetainedPages } from './retained-pages.ts';
+import { pageBytes, type RetainedPages, type Wanted } from './retained-pages.ts';
 
 /** Homes that one search asks at a time. */
 const fetchesMax = 8;
@@ -40,8 +40,9 @@ export class RetainedSearches {
     this.#open = new FilterTree(table.context.retained.accounts.seed);
   }
 
-  open(filter: string, onProgress: () => void): RemoteWalk {
-    const search = new Search(this, filter, onProgress);
+  open(wanted: Wanted, onProgress: () => void): RemoteWalk {
+    const { filter } = wanted;
+    const search = new Search(this, wanted, onProgress);
     this.#open.set(filter, (this.#open.get(filter) ?? new Set<Search>()).add(search));
     this.table.context.memory.subscriptions += openSearchBytes;
     return search;
@@ -94,7 +95,7 @@ interface Source {
 
 class Search implements RemoteWalk {
   readonly #all: RetainedSearches;
-  readonly #filter: string;
+  readonly #wanted: Wanted;
   readonly #onProgress: () => void;
   readonly #progress = new Signal();
   /** Null until the retained messages that are on their way have arrived. */
@@ -112,9 +113,9 @@ class Search implements RemoteWalk {
   #isWatching = false;
   #isClosed = false;
 
-  constructor(all: RetainedSearches, filter: string, onProgress: () => void) {
+  constructor(all: RetainedSearches, wanted: Wanted, onProgress: () => void) {
     this.#all = all;
-    this.#filter = filter;
+    this.#wanted = wanted;
     this.#onProgress = onProgress;
     void all.barriers.messagesArrived().then(() => {
       this.#sources = new Map();
@@ -171,7 +172,7 @@ class Search implements RemoteWalk {
     this.#last = null;
     this.#abandon();
     this.#all.rememberedBytes -= this.#rememberedBytes;
-    this.#all.close(this.#filter, this);
+    this.#all.close(this.#wanted.filter, this);
   }
 
   onLive(message: Message): void {
@@ -217,7 +218,8 @@ class Search implements RemoteWalk {
     const { map, ownerChanges } = this.#all.table;
     this.#ownerChanges = ownerChanges;
     this.#abandon();
-    const homes = /[+#]/.test(this.#filter) ? map.homes : [homeOf(map, this.#filter)];
+    const { filter } = this.#wanted;
+    const homes = /[+#]/.test(filter) ? map.homes : [homeOf(map, filter)];
     for (const home of homes) sources.set(home, { cursor: 0, state: 'idle' });
   }
 
@@ -225,7 +227,7 @@ class Search implements RemoteWalk {
     const { pages } = this.#all;
     source.state = 'fetching';
     this.#fetches += 1;
-    const page = await pages.fetch(home, this.#filter, source.cursor).catch(() => null);
+    const page = await pages.fetch(home, this.#wanted, source.cursor).catch(() => null);
     this.#fetches -= 1;
     source.state = page === null ? 'failed' : 'idle';
     source.cursor = page?.cursor ?? 0;

@@ -66,12 +66,11 @@ export class FilterHashes {
   removeAll(isWanted: (value: number) => boolean): void {
     for (const [shard, slots] of this.#shards.entries()) {
       for (let at = 0; at < slots.length; at += slotWords) {
-        while (slots[at + valueWord] !== 0 && isWanted(slots[at + valueWord])) {
-          closeGap(slots, at);
-          this.#counts[shard] -= 1;
-        }
+        if (slots[at + valueWord] === 0 || !isWanted(slots[at + valueWord])) continue;
+        slots[at + valueWord] = 0;
+        this.#counts[shard] -= 1;
       }
-      this.#fit(shard);
+      this.#fit(shard, true);
     }
   }
 
@@ -101,14 +100,17 @@ export class FilterHashes {
     return slots[at] === hash[0] && slots[at + 1] === hash[1] && slots[at + 2] === hash[2];
   }
 
-  /** Keeps between a quarter and three quarters of a shard's slots in use. */
-  #fit(shard: number): void {
+  /**
+   * Keeps between a quarter and three quarters of a shard's slots in use.
+   * @param hasGaps slots were freed without `closeGap`, so the entries must be placed anew
+   */
+  #fit(shard: number, hasGaps: boolean = false): void {
     const old = this.#shards[shard];
     const count = this.#counts[shard];
     let size = old.length / slotWords;
     while (4 * count > 3 * size) size *= 2;
     while (4 * count < size && size > slotsMin) size /= 2;
-    if (size * slotWords === old.length) return;
+    if (size * slotWords === old.length && !hasGaps) return;
     const slots = new Int32Array(size * slotWords);
     for (let from = 0; from < old.length; from += slotWords) {
       if (old[from + valueWord] === 0) continue;

@@ -27,7 +27,14 @@ interface MemberState {
 
 /** How often group members and full queues are looked at. */
 const pollMs = 50;
-const rowsPerFrame = 1000;
+export const rowsPerFrame = 1000;
+/** All announced filters with a single stored subscription share this state, as most of a fleet's do. */
+const singleState: Readonly<FilterState> = {
+  subscriptions: 1,
+  stored: 1,
+  full: 0,
+  told: Flag.present | Flag.stored,
+};
 
 export class LocalInterest {
   /** Counts the announcements that a SUBACK has to wait for. */
@@ -44,6 +51,7 @@ export class LocalInterest {
   #lastNumber = 0;
   #isScheduled = false;
   #isPolling = false;
+  #hasLinked = false;
 
   constructor(table: PeerTable) {
     this.#table = table;
@@ -57,6 +65,12 @@ export class LocalInterest {
     this.#schedule();
     if (share !== null) {
       this.#changedMembers.add(subscription as Member);
+      return;
+    }
+    if (!this.#hasLinked && this.#isStored(subscription) && !this.#filters.has(filter)) {
+      // The first link gets all filters anyway, so a recovery need not list them as changes.
+      this.#filters.set(filter, singleState);
+      this.additions += 1;
       return;
     }
     const state = this.#change(filter);
@@ -92,6 +106,7 @@ export class LocalInterest {
 
   /** Sends the whole state on a new link. */
   sendAll(link: FrameStream): void {
+    this.#hasLinked = true;
     this.flush();
     const filters = this.#filters.entries().map(([filter, { told }]): FilterRow => [filter, told]);
     const members = this.#members.entries().map(([member, state]) => wholeRow(member, state));
@@ -115,6 +130,8 @@ export class LocalInterest {
       const { subscriptions, stored, full, told } = state;
       state.told = (subscriptions && Flag.present) | (stored && Flag.stored) | (full && Flag.full);
       if (state.told === 0) this.#filters.delete(filter);
+      else if (subscriptions === 1 && stored === 1 && full === 0)
+        this.#filters.set(filter, singleState);
       if ((state.told & ~told) !== 0) this.additions += 1;
       if (state.told !== told) yield [filter, state.told];
     }
@@ -200,7 +217,8 @@ export class LocalInterest {
   }
 
   #change(filter: string): FilterState {
-    const state = this.#filters.get(filter) ?? { subscriptions: 0, stored: 0, full: 0, told: 0 };
+    const known = this.#filters.get(filter) ?? { subscriptions: 0, stored: 0, full: 0, told: 0 };
+    const state = known === singleState ? { ...known } : known;
     this.#filters.set(filter, state);
     this.#changedFilters.add(filter);
     return state;

@@ -4,6 +4,7 @@
  */
 import { FrameReader, PacketType, PublishView } from '@godwit/protocol';
 import { Accepted } from '../../durable/acceptor.ts';
+import { receiversPerTurn } from '../../load/turns.ts';
 import { Message } from '../../message/message.ts';
 import { PublishRun } from '../../message/publish-run.ts';
 import { releaseSoon } from '../../message/release-soon.ts';
@@ -228,6 +229,13 @@ export class PeerDelivery {
     const hop = sender === null ? 0 : number;
     const accepted = durability?.acceptor.commit(message, isKept, sender, hop);
     if (envelope.will) noteWill(message, route);
+    // After a broadcast, this home serves its clients before it takes the sender's next message.
+    if (
+      accepted === Accepted.offered &&
+      lane !== Lane.none &&
+      route.subscriptions.length >= receiversPerTurn
+    )
+      return new Promise(next => clock.defer(next));
     if (durability === null || accepted !== Accepted.refused) return undefined;
     if (lane !== Lane.none)
       return commitLater(durability, durability.acceptor.refused(message, isKept, sender, hop));

@@ -23,7 +23,7 @@ import {
   textOf,
 } from '../wire/frames.ts';
 import { HashedFilters } from './hashed-filters.ts';
-import type { LocalInterest } from './local-interest.ts';
+import { type LocalInterest, rowsPerFrame } from './local-interest.ts';
 import { RemoteInterest } from './remote-interest.ts';
 
 export interface LinkHandlers {
@@ -286,6 +286,8 @@ export class PeerLinks {
         break;
       case Kind.filters:
         for (const row of head as FilterRow[]) this.#interests.get(peer)!.setFilter(row);
+        // A new link brings all filters of a fleet, which take seconds to learn.
+        if ((head as FilterRow[]).length >= rowsPerFrame) link.rest();
         break;
       case Kind.members:
         for (const row of head as MemberRow[]) {

@@ -5,17 +5,16 @@ import { releaseSoon } from '../../message/release-soon.ts';
 
 let writer: EntryWriter | undefined;
 
-/** Encodes a queued message with its one target, or a retained message. */
-export function entryOf(message: Message, target?: TargetInit): Uint8Array {
+/** Encodes a queued message with its targets, or a retained message. */
+export function entryOf(message: Message, targets: readonly TargetInit[] = []): Uint8Array {
   writer ??= new EntryWriter();
-  const targets = target === undefined ? [] : [target];
-  const size = writer.write(message, targets, targets.length, target === undefined, 0, 0);
+  const size = writer.write(message, targets, targets.length, targets.length === 0, 0, 0);
   releaseSoon(writer, size);
   return Buffer.from(writer.bytes.subarray(0, size));
 }
 
 /**
- * Decodes an entry and its target. The message is a view of `entry`.
+ * Decodes an entry and its first target. The message is a view of `entry`.
  * @param leadMs how far this home's steady time is ahead of the sender's
  */
 export function viewOf(entry: Uint8Array, leadMs: number): EntryView {

@@ -89,6 +89,12 @@ export class FrameStream {
     });
   }
 
+  /** Reads no further chunk until other work has had a turn. */
+  rest(): void {
+    this.#stream.pause();
+    this.#clock.defer(() => this.#isClosed || this.#stream.resume());
+  }
+
   get isFull(): boolean {
     return this.#stream.bufferedBytes > this.#unsentBytesMax;
   }

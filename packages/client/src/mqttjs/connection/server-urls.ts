@@ -1,4 +1,6 @@
 /** Converts a URL to MQTT.js options, and those options to the URLs that the client connects to. */
+
+import { urlCredentials } from '@godwit/runtime';
 import { parseUrl } from '../../portable.ts';
 import { type ConnectOptions, givenOptions, type MqttProtocol } from '../options/options.ts';
 import { platform } from '../platform.ts';
@@ -96,12 +98,10 @@ function urlOptions(text: string, { protocol }: ConnectOptions): ConnectOptions 
 }
 
 function userOf(url: string): ConnectOptions {
-  const { username, password } = parseUrl(url) ?? {};
-  if (!username) return {};
-  return {
-    username: decodeURIComponent(username),
-    ...(password && { password: decodeURIComponent(password) }),
-  };
+  const parsed = parseUrl(url);
+  if (!parsed?.username) return {};
+  const { username = '', password } = urlCredentials(parsed);
+  return { username, ...(password && { password }) };
 }
 
 function pageUrl(): Pick<URL, 'href' | 'hostname'> | undefined {

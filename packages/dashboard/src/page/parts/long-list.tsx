@@ -7,6 +7,7 @@ import { useSignal } from '@preact/signals';
 import type { ComponentChildren, RefObject } from 'preact';
 import { useEffect, useMemo, useRef } from 'preact/hooks';
 import { count, counted } from '../format/units.ts';
+import { updates } from '../live/updates.ts';
 import { useFittedColumns } from './fitted-columns.ts';
 import './long-list.css';
 import { type LoadRows, PagedRows, rowsOfPage } from './paged-rows.ts';
@@ -45,21 +46,29 @@ interface Props<T> {
 
 /** Extra rows rendered above and below the visible ones. */
 const spareRows = 8;
-const refreshMs = 4_000;
+
+/** The pause between two refreshes. A list may walk through all sessions, so a large broker rests longer. */
+function refreshMs(): number {
+  const { sessions = 0, retainedMessages = 0 } = updates.latest.peek()?.now ?? {};
+  return Math.max(4_000, (sessions + retainedMessages) / 10);
+}
 
 export function LongList<T>(props: Props<T>) {
   const { label, noun, list, load, rowsMax, keyOf, empty } = props;
   const rows = useMemo(() => new PagedRows(load, rowsMax), [list]);
   const { body, from, to } = useSight(rows);
   const table = useFittedColumns(list);
-  const { length, total, error } = rows;
+  const { length, total, error, isPartial } = rows;
   if (error !== undefined && length === undefined)
     return <Failed why={error} retry={rows.refresh} />;
-  if (length === 0) return <>{empty}</>;
+  if (length === 0 && !isPartial) return <>{empty}</>;
   const columns = withHome(props.columns, rows.example);
   return (
     <>
-      <p class="total quiet">{summary(length, total, noun)}</p>
+      <p class="total quiet">
+        {isPartial && 'Incomplete, because a home has not answered: '}
+        {summary(length, total, noun)}
+      </p>
       <div
         class="long-list"
         role="table"
@@ -111,10 +120,10 @@ function useSight<T>(rows: PagedRows<T>): Sight {
     };
     const refresh = async (): Promise<void> => {
       if (!document.hidden) await rows.refresh();
-      timer = systemClock.after(refreshMs, () => void refresh());
+      timer = systemClock.after(refreshMs(), () => void refresh());
     };
     look();
-    timer = systemClock.after(refreshMs, () => void refresh());
+    timer = systemClock.after(refreshMs(), () => void refresh());
     addEventListener('scroll', look, { passive: true });
     addEventListener('resize', look);
     return () => {

@@ -15,6 +15,11 @@ export type LoadRows<T> = (
   cursor?: string,
 ) => Promise<Page<T>>;
 
+/** Whether a page and its total may lack the items of a home. */
+export function isPartial(page: Page<unknown>): boolean {
+  return page.isPartial === true || 'missingHomes' in page;
+}
+
 export class PagedRows<T> {
   readonly #load: LoadRows<T>;
   readonly #rowsMax: number;
@@ -26,6 +31,7 @@ export class PagedRows<T> {
   /** Rows that can be fetched, as far as it is known. */
   #length: number | undefined;
   #total: number | undefined;
+  #isPartial = false;
   #error: string | undefined;
   #inSight: readonly number[] = [0];
   /** The cursor that the last new page came with, and the page that it leads to. */
@@ -50,6 +56,12 @@ export class PagedRows<T> {
   get total(): number | undefined {
     this.#version.value;
     return this.#total;
+  }
+
+  /** A home has not answered the last request, so there may be more rows. */
+  get isPartial(): boolean {
+    this.#version.value;
+    return this.#isPartial;
   }
 
   /** Any one of the loaded rows. */
@@ -117,7 +129,9 @@ export class PagedRows<T> {
     this.#loading.add(at);
     try {
       const offset = at * rowsOfPage;
-      const { items, next, total } = await this.#loadPage(at);
+      const page = await this.#loadPage(at);
+      const { items, next, total } = page;
+      this.#isPartial = isPartial(page);
       this.#pages.delete(at);
       this.#pages.set(at, items);
       this.#count(offset + items.length, next, total);

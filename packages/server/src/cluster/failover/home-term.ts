@@ -99,7 +99,8 @@ export class HomeTerm implements HomeRoute {
     const { linkPort, stopping, log, label, key, home, settings } = this.#parts;
     const lease = this.#lease;
     const resizer = home === firstHome ? new Resizer(this.#parts, lease) : null;
-    stopping.addEventListener('abort', () => this.handOver(), this.#ending);
+    const onStop = (): void => this.handOver();
+    stopping.addEventListener('abort', onStop);
     void lease.ended.then(linkPort.addHome(key, (...stream) => this.#accept(...stream)));
     void this.#tendRecord(isRescue);
     try {
@@ -121,6 +122,8 @@ export class HomeTerm implements HomeRoute {
       if (this.#isHandingOver && this.server === null && lease.error === null) return;
       throw lease.error ?? error;
     } finally {
+      // The option `signal` of addEventListener would keep this term in memory as long as `stopping`.
+      stopping.removeEventListener('abort', onStop);
       this.#ending.abort();
       this.#setServing(false);
       if (this.server !== null) settings.remove(this.server);

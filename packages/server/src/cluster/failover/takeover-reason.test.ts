@@ -14,6 +14,13 @@ const well: HomeSigns = {
 const cases: readonly [string, Partial<HomeSigns>, TakeoverReason | null][] = [
   ['a short stall', { silentMs: 4_900 }, null],
   ['a long stall', { silentMs: 5_000 }, 'home is silent'],
+  ['a stall during a recovery', { phase: 'recovering', silentMs: 14_900 }, null],
+  ['a freeze during a recovery', { phase: 'recovering', silentMs: 15_000 }, 'home is silent'],
+  [
+    'a death during a recovery',
+    { phase: 'recovering', silentMs: 1_500, isRefused: true },
+    'home is gone',
+  ],
   ['an election of the log servers', { silentMs: 9_000, writableMs: null }, null],
   ['just after an election', { silentMs: 9_000, writableMs: 1_000 }, null],
   [

@@ -4,13 +4,13 @@
  */
 import { generateKeyPairSync, hash, X509Certificate } from 'node:crypto';
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
-import { mkdir, readdir, writeFile } from 'node:fs/promises';
+import { mkdir, readdir } from 'node:fs/promises';
 import { isIP } from 'node:net';
 import { join, resolve } from 'node:path';
 import type { NatsOptions } from '@godwit/cluster-nats';
 import { systemClock } from '@godwit/runtime';
 import { rename, rm } from '@godwit/runtime/held-files';
-import { FILE_LIST, NodeDisk } from '@godwit/storage-local';
+import { FILE_LIST, NodeDisk, writeText } from '@godwit/storage-local';
 import { SUPERBLOCK } from '@godwit/storage-local/replicated';
 import { type ClusterConfig, parseAddress } from '../../config/cluster-config.ts';
 import { homeFolderPattern, identityName, mapName } from '../../data/home-folders.ts';
@@ -182,9 +182,9 @@ export class MachineFolder {
 
   /** Replaces a file atomically and durably. Only its owner can read it. */
   async write(name: string, text: string): Promise<void> {
-    await writeFile(this.path(`${name}.new`), text, { mode: 0o600, flush: true });
-    await rename(this.path(`${name}.new`), this.path(name));
-    await (await NodeDisk.open(this.path(''))).syncDirectory();
+    const disk = await NodeDisk.open(this.path(''));
+    await writeText(disk, name, text);
+    await disk.syncDirectory();
   }
 
   /** Deletes a file or a folder, if it exists. */

@@ -1,28 +1,8 @@
 /** The rules for `[threads]` that the schema cannot express, and the limits that homes divide. */
-import type { Limits } from '@godwit/broker';
+import { brokerWideLimits, type Limits } from '@godwit/broker';
 import type { Config, ListenerConfig } from '../config.ts';
 import { type ConfigIssue, faultOf } from '../config-error.ts';
 import { routingIssues } from './routing-rules.ts';
-
-/** The limits that count across sessions. Each home enforces an equal part. */
-const brokerWide: readonly (keyof Limits)[] = [
-  'connectionsMax',
-  'connectionsPerAddressMax',
-  'connectionsPerUsernameMax',
-  'connectsPerSecond',
-  'connectsPerSecondPerAddress',
-  'sessionsMax',
-  'sessionsPerUsernameMax',
-  'subscriptionsMax',
-  'totalQueueMessagesMax',
-  'totalQueueBytesMax',
-  'totalOutboundBytesMax',
-  'memoryBytesMax',
-  'memoryBudgetBytes',
-  'retainedMessagesMax',
-  'retainedBytesMax',
-  'routeCacheBytesMax',
-];
 
 /** The least that one home can work with, where that is more than 1. */
 const partsMin: Readonly<Record<string, number>> = {
@@ -34,7 +14,7 @@ const partsMin: Readonly<Record<string, number>> = {
 
 /** One home's part of the limits. @throws RangeError if a limit is too small to divide */
 export function dividedLimits(limits: Partial<Limits>, homes: number): Partial<Limits> {
-  return divided('limits', limits, brokerWide, homes);
+  return divided('limits', limits, brokerWideLimits, homes);
 }
 
 /** A listener with one home's part of its limits. @throws RangeError if one is too small */

@@ -10,6 +10,7 @@ const titles: Readonly<Record<string, string>> = {
   retained: 'Retained messages',
   sessions: 'Sessions, connections and wills',
   subscriptions: 'Subscriptions',
+  users: 'Stored users',
   incoming: 'Incoming packets',
   outgoing: 'Unsent data',
   unwritten: 'Messages waiting for the disk',

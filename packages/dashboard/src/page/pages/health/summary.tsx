@@ -5,13 +5,14 @@ import { api } from '../../api/api.ts';
 import { bytes, count, counted, rate } from '../../format/units.ts';
 import { useResource } from '../../live/resource.ts';
 import { updates } from '../../live/updates.ts';
+import { isPartial } from '../../parts/paged-rows.ts';
 import { linkTo } from '../../router.ts';
 import './summary.css';
 
 const refreshMs = 15_000;
 /** Rates are averaged over this many samples, so that a quiet house does not flicker to 0. */
 const rateSamples = 10;
-/** A count visits every session and presence record, so a larger broker is asked less often. */
+/** A count visits every session and presence record, so a larger broker counts only sessions, and less often. */
 const manyClients = 50_000;
 
 export function Summary({ status }: { readonly status: Status | undefined }) {
@@ -20,8 +21,16 @@ export function Summary({ status }: { readonly status: Status | undefined }) {
   return (
     <ul class="summary" aria-label="Summary">
       <Clients />
-      <Tile title="Messages" path="/topics" figure={now && rate(perSecond('received'))} unit="in/s">
-        <span>{rate(perSecond('sent'))} out/s</span>
+      <Tile
+        title="Messages"
+        path="/topics"
+        figure={now && atLeast() + rate(perSecond('received'))}
+        unit="in/s"
+      >
+        <span>
+          {atLeast()}
+          {rate(perSecond('sent'))} out/s
+        </span>
         {dropped > 0 ? <b class="refused">{rate(dropped)} dropped/s</b> : <span>none dropped</span>}
       </Tile>
       <Storage state={status?.storage} />
@@ -40,21 +49,40 @@ function Clients() {
     isLarge ? refreshMs : 2000,
   ).data;
   const offline = useResource(
-    `${isLarge}`,
-    signal => api.offlineClients(one, signal),
-    isLarge ? 60_000 : 5000,
+    `${now && isLarge}`,
+    async signal =>
+      now &&
+      (isLarge
+        ? api.clients({ ...one, connected: false }, signal)
+        : api.offlineClients(one, signal)),
+    isLarge ? refreshMs : 5000,
   ).data;
   return (
-    <Tile title="Clients" path="/clients" figure={online && count(online.total ?? 0)} unit="online">
+    <Tile
+      title="Clients"
+      path="/clients"
+      figure={online && atLeast(isPartial(online)) + count(online.total ?? 0)}
+      unit="online"
+    >
       {offline && (
         <span>
-          {offline.isPartial && 'at least '}
-          {count(offline.total ?? 0)} offline
+          {atLeast(isPartial(offline))}
+          {count(offline.total ?? 0)} offline{isLarge && ' with a session'}
         </span>
       )}
-      {now && <span>{counted(now.subscriptions, 'subscription')}</span>}
+      {now && (
+        <span>
+          {atLeast()}
+          {counted(now.subscriptions, 'subscription')}
+        </span>
+      )}
     </Tile>
   );
+}
+
+/** The words before a figure that lacks a home. By default, the figure is from the latest sample. */
+function atLeast(lacksHome: boolean = updates.latest.value?.missingHomes !== undefined): string {
+  return lacksHome ? 'at least ' : '';
 }
 
 function perSecond(series: 'received' | 'sent' | 'dropped'): number {
@@ -79,6 +107,7 @@ function Storage({ state }: { readonly state: Status['storage'] | undefined }) {
       {state === null && <span>lost at a restart</span>}
       {now && (
         <span>
+          {atLeast()}
           {count(now.retainedMessages)} retained{retained ? ` (${bytes(retained)})` : ''}
         </span>
       )}

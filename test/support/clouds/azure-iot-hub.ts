@@ -7,8 +7,8 @@ import { type Packet, PacketType } from '@godwit/protocol';
 import { systemClock } from '@godwit/runtime';
 import { closingOn, withHabits } from '@godwit/testkit/habits';
 import { listenTcp } from '@godwit/transport/node';
-import type { GodwitServer } from './server.ts';
-import { startOwned } from './start-owned.ts';
+import type { GodwitServer } from '../server.ts';
+import { startOwned } from '../start-owned.ts';
 
 const payloadBytesMax = 256 * 1024;
 

@@ -5,8 +5,8 @@ import { type AwsIotOptions, awsIotBrokerOptions, awsIotHabits } from '@godwit/t
 import { withHabits } from '@godwit/testkit/habits';
 import type { ByteStream } from '@godwit/transport';
 import { listenTcp, listenTls } from '@godwit/transport/node';
-import type { GodwitServer } from './server.ts';
-import { startOwned } from './start-owned.ts';
+import type { GodwitServer } from '../server.ts';
+import { startOwned } from '../start-owned.ts';
 
 /** @param tls without it, the stand-in takes plain TCP */
 export function startAwsIot(
