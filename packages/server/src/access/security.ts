@@ -3,76 +3,37 @@
  * change. They make the decisions at the broker's hooks.
  */
 
-import { setMaxListeners } from 'node:events';
-import { isDeepStrictEqual } from 'node:util';
 import type { PasswordFileUsers } from '@godwit/admin';
 import {
-  Acl,
   type AclRefusal,
   type AclRule,
-  type Authenticator,
-  AuthenticatorChain,
-  Authorizer,
+  type AuthenticatorChain,
+  type Authorizer,
   CertificateAuthenticator,
   type ChainDecision,
-  Gate,
   identityOf,
   issuedCertificateRefusal,
-  joinedMethod,
-  PasswordAuthenticator,
   RuleIndex,
-  type RuleSets,
   SqlAuthenticator,
-  UserStore,
+  type UserStore,
   type UserTable,
 } from '@godwit/auth';
 import type { AuthMethod, ClientInfo, ConnectAttempt, ConnectRequest, Hooks } from '@godwit/broker';
-import type { RemoteSettings } from '@godwit/flows';
-import { ReasonCode } from '@godwit/protocol';
-import type {
-  AclConfig,
-  AuthConfig,
-  AuthenticatorConfig,
-  Config,
-  ListenerConfig,
-} from '../config/config.ts';
-import { doubtsAbout, readAcl, UnusableFileError } from '../config/files/security-files.ts';
-import { type Access, hasOwnAccess } from '../config/live-keys.ts';
-import { isLocalClient } from '../loopback.ts';
-import { digestOfFiles } from '../reload/file-watch.ts';
-import { openAuthenticator } from './open-authenticator.ts';
+import type { AuthConfig, AuthenticatorConfig, Config, ListenerConfig } from '../config/config.ts';
+import { doubtsAbout, UnusableFileError } from '../config/files/security-files.ts';
+import type { Access } from '../config/live-keys.ts';
+import { AccessRules } from './access-rules.ts';
+import { AuthenticatorSet, type Opened } from './authenticator-set.ts';
+import {
+  allowsAnonymous,
+  beginMethod,
+  checkNames,
+  closedPolicy,
+  newPolicy,
+  type Policy,
+} from './listener-policy.ts';
 import { RefusedClients } from './refused-clients.ts';
 import { StoredUsers } from './stored-users.ts';
-
-/** An authenticator with what it was opened from. */
-interface Opened {
-  readonly config: AuthenticatorConfig;
-  /** Hash of the files that it reads only when it is opened. */
-  readonly digest: string;
-  /** The database of an authenticator of the type `sql`. */
-  readonly remote: RemoteSettings | undefined;
-  readonly authenticator: Authenticator;
-}
-
-/** Who may connect to a listener, and what they may do there. */
-interface Policy {
-  readonly authenticators: readonly Authenticator[];
-  readonly chain: AuthenticatorChain;
-  readonly anonymous: AuthConfig['allowAnonymous'];
-  readonly authorizer: Authorizer;
-  readonly hooks: Authorizer['hooks'];
-}
-
-const nothingAllowed = new Authorizer(new Acl({ stages: [] }));
-
-/** For the clients of a listener that a reload has removed, together with its rules. */
-const closed: Policy = {
-  authenticators: [],
-  chain: new AuthenticatorChain({ links: [], allowsAnonymous: () => false }),
-  anonymous: 'never',
-  authorizer: nothingAllowed,
-  hooks: { ...nothingAllowed.hooks, isStillWelcome: () => false },
-};
 
 export class Security {
   readonly refusedClients: RefusedClients = new RefusedClients();
@@ -86,23 +47,16 @@ export class Security {
   /** Called for each publish, subscription or delivery that the rules refuse. */
   onRefusal?: (refusal: AclRefusal) => void;
   #auth: AuthConfig;
-  readonly #gate: Gate;
+  readonly #authenticators: AuthenticatorSet;
+  readonly #rules: AccessRules;
   readonly #store: UserStore;
   /** The user store's table, from when storage is open until it is loaded; otherwise null. */
   #table: UserTable | null;
   #access: Access;
-  /** The rules of `[acl]` without the stored ones. */
-  #fileRules: Acl | null;
-  #ruleSets = new RuleIndex();
-  /** The open authenticators, in the order of `#access`. */
-  #opened: readonly Opened[] = [];
-  /** By the listener's name; undefined stands for all listeners without a name. */
+  /** The policy of each listener by its name; undefined stands for all listeners without a name. */
   #policies: ReadonlyMap<string | undefined, Policy> = new Map();
-  /** The rules of the listeners that have their own. */
-  #listenerRules: ReadonlyMap<ListenerConfig, Authorizer> = new Map();
   /** The chain of each pending login. A reload may have replaced that chain. */
   readonly #deciding = new Map<Promise<ChainDecision>, AuthenticatorChain>();
-  readonly #closing = new AbortController();
   /** Mutated in place, because the broker holds a reference to this array. */
   readonly #authMethods: AuthMethod[];
 
@@ -114,18 +68,14 @@ export class Security {
   }
 
   private constructor({ auth, acl }: Config) {
-    const { checksMax, checksWaitingMax, timeoutMs } = auth;
-    this.#fileRules = readAcl(acl);
-    this.authorizer = this.#newAuthorizer(this.#fileRules);
-    this.#auth = auth;
-    // Each request to another service listens to the signal.
-    setMaxListeners(0, this.#closing.signal);
-    this.#gate = new Gate({
-      runningMax: checksMax,
-      waitingMax: checksWaitingMax,
-      waitMs: timeoutMs,
+    this.#rules = new AccessRules(acl, refusal => {
+      if (refusal.action !== 'receive') this.refusedClients.add(refusal.client);
+      this.onRefusal?.(refusal);
     });
-    this.#store = new UserStore(this.#gate);
+    this.authorizer = this.#rules.authorizer;
+    this.#auth = auth;
+    this.#authenticators = new AuthenticatorSet(auth);
+    this.#store = this.#authenticators.store;
     this.#table = null;
     this.#access = { acl, authenticators: [] };
     this.#authMethods = [];
@@ -139,27 +89,15 @@ export class Security {
    */
   async use(access: Access): Promise<void> {
     const { listeners = this.#access.listeners ?? [] } = access;
-    if (listeners.some(one => one.name === undefined && hasOwnAccess(one))) {
-      throw new Error('a listener with allowAnonymous or its own rules needs a name');
-    }
-    const unnamed = (all: readonly ListenerConfig[] = []): number =>
-      all.filter(({ name }) => name === undefined).length;
-    const hasNewName = listeners.some(({ name }) => !this.#policies.has(name));
-    if (hasNewName && unnamed(listeners) < unnamed(this.#access.listeners)) {
-      // Its connected clients carry no name, so they would escape the listener's rules.
-      throw new Error('giving a running listener a name needs a restart');
-    }
+    checkNames(listeners, this.listeners);
     const opened = await Promise.all(
       access.authenticators.map(one => this.#open(one, access.remotes?.[one.remote ?? ''])),
     );
-    const rules = listeners
-      .filter(one => one.aclFile ?? one.mosquittoAclFile)
-      .map(one => [one, this.#newAuthorizer(readAcl(aclOf(one)))] as const);
+    const listenerRules = this.#rules.readListeners(listeners);
     await this.#readUsers(access);
-    if (!isDeepStrictEqual(access.acl, this.#access.acl)) this.#readRules(access.acl);
+    this.#rules.use(access.acl, listenerRules);
     this.#access = { ...access, listeners };
     this.#auth = access.auth ?? this.#auth;
-    this.#listenerRules = new Map(rules);
     this.#install(opened);
   }
 
@@ -170,16 +108,12 @@ export class Security {
 
   /** Like {@link useStoredRules} for an index. Call it again after each change of the index. */
   useRuleSets(index: RuleIndex): void {
-    this.#ruleSets = index;
-    this.authorizer.replace(this.#fileRules, joining(index, this.#access.acl));
+    this.#rules.useRuleSets(index);
   }
 
   /** The rules of `[acl]` as they would be with other stored rules. */
   draft(stored: readonly AclRule[] | RuleIndex): Authorizer {
-    const index = stored instanceof RuleIndex ? stored : new RuleIndex(stored);
-    const draft = new Authorizer(null);
-    draft.replace(this.#fileRules, joining(index, this.#access.acl));
-    return draft;
+    return this.#rules.draft(stored);
   }
 
   /** Authenticates `request` and reports which authenticator decided. */
@@ -197,8 +131,7 @@ export class Security {
   /** Ends the pending logins. Call it after the broker has closed. */
   close(): void {
     for (const chain of new Set(this.#deciding.values())) chain.close();
-    this.#closing.abort();
-    this.#store.close();
+    this.#authenticators.close();
   }
 
   /** The rules of the client's listener. */
@@ -208,8 +141,7 @@ export class Security {
 
   /** The rules of `[acl]`, then those of each listener; null if there are none. */
   get rules(): Authorizer['rules'] {
-    const lists = [this.authorizer, ...this.#listenerRules.values()].map(({ rules }) => rules);
-    return lists.length === 1 ? lists[0] : lists.flatMap(rules => rules ?? []);
+    return this.#rules.all;
   }
 
   /** Whether an authenticated user may use a client identifier. */
@@ -239,25 +171,15 @@ export class Security {
     const { authenticators, anonymous } = this.#policyOf(client);
     const { username } = client;
     if (username === undefined && allowsAnonymous(anonymous, client)) return true;
-    return authenticators.length === 0 ? undefined : this.#has(authenticators, username);
+    return authenticators.length === 0
+      ? undefined
+      : this.#authenticators.has(authenticators, username);
   }
 
   /** Whether any authenticator may still accept a user name. */
   mayAccept(username: string): boolean {
-    const all = this.#opened.map(({ authenticator }) => authenticator);
-    return this.#has(all, username) !== false;
-  }
-
-  #has(all: readonly Authenticator[], username: string | undefined): boolean | undefined {
-    const answers = all.map(one => {
-      if (one instanceof CertificateAuthenticator && one.issuedOnly && this.#store.isOpen)
-        return Boolean(username && this.#store.find(username)?.record.certificates?.length);
-      if (!(one instanceof PasswordAuthenticator)) return undefined;
-      if (username === undefined) return false;
-      if (one.users === this.#store && !this.#store.isOpen) return undefined;
-      return one.users.find(username) !== undefined;
-    });
-    return answers.includes(true) || (answers.includes(undefined) ? undefined : false);
+    const all = this.#authenticators.opened.map(({ authenticator }) => authenticator);
+    return this.#authenticators.has(all, username) !== false;
   }
 
   /** Whether the client's listener checks passwords against the user store. */
@@ -275,7 +197,7 @@ export class Security {
   databases(client?: ClientInfo): SqlAuthenticator[] {
     const all = client
       ? this.#policyOf(client).authenticators
-      : this.#opened.map(one => one.authenticator);
+      : this.#authenticators.opened.map(one => one.authenticator);
     return all.filter(one => one instanceof SqlAuthenticator);
   }
 
@@ -296,10 +218,11 @@ export class Security {
   /** The types of the listener's authenticators that may accept the client's user name. */
   loginTypes(client: ClientInfo): AuthenticatorConfig['type'][] {
     const { authenticators } = this.#policyOf(client);
-    return this.#opened
+    return this.#authenticators.opened
       .filter(
         ({ authenticator: one }) =>
-          authenticators.includes(one) && this.#has([one], client.username) !== false,
+          authenticators.includes(one) &&
+          this.#authenticators.has([one], client.username) !== false,
       )
       .map(({ config }) => config.type);
   }
@@ -311,34 +234,17 @@ export class Security {
 
   /** The users of each authenticator `password`. */
   get passwordFiles(): readonly PasswordFileUsers[] {
-    const storeAt = this.#access.authenticators.find(({ type }) => type === 'store')?.listeners;
-    return this.#opened.flatMap(({ config: { file, listeners }, authenticator }) => {
-      if (file === undefined || !(authenticator instanceof PasswordAuthenticator)) return [];
-      const { users } = authenticator;
-      const sharesListener = listeners?.some(name => storeAt?.includes(name) ?? true) ?? true;
-      const has = (name: string): boolean => users.find(name) !== undefined;
-      return [{ file, sharesListener, has, names: () => users.names!() }];
-    });
+    return this.#authenticators.passwordFiles;
   }
 
   /** A copy of the password hashes of the files, by file and user name. */
   fileHashes(): ReadonlyMap<string, ReadonlyMap<string, string>> {
-    const files = new Map<string, ReadonlyMap<string, string>>();
-    for (const { config, authenticator } of this.#opened) {
-      if (config.file === undefined || !(authenticator instanceof PasswordAuthenticator)) continue;
-      const { users } = authenticator;
-      files.set(
-        config.file,
-        new Map(Array.from(users.names!(), one => [one, users.find(one)!.hash])),
-      );
-    }
-    return files;
+    return this.#authenticators.fileHashes();
   }
 
   /** The rules of all files. */
   fileRules(): readonly AclRule[] {
-    const ofListeners = Array.from(this.#listenerRules.values(), ({ rules }) => rules ?? []);
-    return [this.#fileRules?.rules ?? [], ...ofListeners].flat();
+    return this.#rules.fileRules();
   }
 
   /** One sentence for each line of a Mosquitto file that is skipped, or may be misunderstood. */
@@ -373,17 +279,7 @@ export class Security {
 
   /** The files to watch for changes. */
   get files(): readonly string[] {
-    const { acl, authenticators } = this.#access;
-    const keys = authenticators.flatMap(one => [
-      one.file,
-      one.secretFile,
-      one.keyFile,
-      ...filesReadOnce(one),
-    ]);
-    const rules = [acl, ...this.#listenerRules.keys().map(aclOf)];
-    return [...keys, ...rules.map(one => one.mosquittoFile ?? one.file)].filter(
-      file => file !== undefined,
-    );
+    return [...this.#authenticators.files, ...this.#rules.files];
   }
 
   get hooks(): Hooks {
@@ -428,116 +324,46 @@ export class Security {
         faults.push(error instanceof UnusableFileError ? `the file ${message}` : message);
       }
     };
-    for (const old of this.#opened) {
+    for (const old of this.#authenticators.opened) {
       await attempt(async () => {
         const fresh = await this.#open(old.config, old.remote);
         if (fresh.authenticator === old.authenticator) await old.authenticator.reload?.();
-        else this.#install(this.#opened.map(one => (one === old ? fresh : one)));
+        else this.#install(this.#authenticators.opened.map(one => (one === old ? fresh : one)));
       });
     }
-    await attempt(() => this.#readRules(this.#access.acl));
-    for (const [listener, authorizer] of this.#listenerRules) {
-      await attempt(() => authorizer.replace(readAcl(aclOf(listener))));
-    }
+    for (const reload of this.#rules.reloads()) await attempt(reload);
     return faults;
   }
 
   #policyOf({ listener }: ClientInfo): Policy {
-    return this.#policies.get(listener) ?? closed;
+    return this.#policies.get(listener) ?? closedPolicy;
   }
 
-  #newAuthorizer(acl: Acl | null): Authorizer {
-    return new Authorizer(acl, refusal => {
-      if (refusal.action !== 'receive') this.refusedClients.add(refusal.client);
-      this.onRefusal?.(refusal);
-    });
-  }
-
-  #readRules(acl: AclConfig): void {
-    this.#fileRules = readAcl(acl);
-    this.authorizer.replace(this.#fileRules, joining(this.#ruleSets, acl));
-  }
-
-  /** Reuses an open authenticator if its settings and secrets are unchanged. */
-  async #open(config: AuthenticatorConfig, remote: Opened['remote']): Promise<Opened> {
-    const { onError } = config;
-    const digest = digestOfFiles(filesReadOnce(config));
-    const same = this.#opened.find(
-      one =>
-        one.digest === digest &&
-        isDeepStrictEqual(one.remote, remote) &&
-        isDeepStrictEqual({ ...one.config, onError }, config),
-    );
-    const authenticator =
-      same?.authenticator ??
-      (await openAuthenticator(
-        config,
-        this.#gate,
-        this.#store,
-        this.#auth.timeoutMs,
-        this.#closing.signal,
-        remote,
-      ));
-    return { config, digest, remote, authenticator };
+  #open(config: AuthenticatorConfig, remote: Opened['remote']): Promise<Opened> {
+    return this.#authenticators.open(config, remote, this.#auth.timeoutMs);
   }
 
   #install(opened: readonly Opened[]): void {
-    this.#opened = opened;
+    this.#authenticators.opened = opened;
     const named = this.#access.listeners?.filter(({ name }) => name !== undefined) ?? [];
-    this.#policies = new Map([undefined, ...named].map(one => [one?.name, this.#newPolicy(one)]));
+    this.#policies = new Map(
+      [undefined, ...named].map(one => [
+        one?.name,
+        newPolicy(one, opened, this.#auth, this.#rules.of(one)),
+      ]),
+    );
     const methods = opened.flatMap(({ authenticator }) => authenticator.authMethods ?? []);
     const names = [...new Set(methods.map(({ name }) => name))];
     this.#authMethods.splice(0, this.#authMethods.length, ...names.map(name => this.#method(name)));
   }
 
-  #newPolicy(listener: ListenerConfig | undefined): Policy {
-    const links = this.#opened
-      .filter(({ config }) => config.listeners?.some(name => name === listener?.name) ?? true)
-      .map(({ config, authenticator }) => ({ authenticator, onError: config.onError }));
-    const mode =
-      listener?.allowAnonymous ??
-      this.#auth.allowAnonymous ??
-      (this.#opened.length > 0 ? 'never' : 'loopback');
-    const chain = new AuthenticatorChain({
-      links,
-      allowsAnonymous: request => allowsAnonymous(mode, request),
-      timeoutMs: this.#auth.timeoutMs,
-    });
-    const authorizer = (listener && this.#listenerRules.get(listener)) ?? this.authorizer;
-    const authenticators = links.map(({ authenticator }) => authenticator);
-    return { authenticators, chain, anonymous: mode, authorizer, hooks: authorizer.hooks };
-  }
-
   /** A method of enhanced authentication that asks the authenticators of the client's listener. */
   #method(name: string): AuthMethod {
-    const begin: AuthMethod['begin'] = request => {
-      const methods = this.#policyOf(request)
-        .authenticators.flatMap(one => one.authMethods ?? [])
-        .filter(method => method.name === name);
-      // Tokens may come from several issuers. SCRAM never refuses at its first step, so the first
-      // password file handles it.
-      if (methods.length > 0) return joinedMethod(methods).begin(request);
-      return { next: () => ({ reasonCode: ReasonCode.notAuthorized }) };
-    };
-    return this.storedUsers.around({ name, begin });
+    return this.storedUsers.around({
+      name,
+      begin: request => beginMethod(this.#policyOf(request), name, request),
+    });
   }
-}
-
-/** Rule sets count only while `acl.store` is set. */
-function joining(index: RuleIndex, { store }: AclConfig): RuleSets | undefined {
-  return store ? { index, source: store === 'users' ? 'store' : undefined } : undefined;
-}
-
-function allowsAnonymous(mode: AuthConfig['allowAnonymous'], client: ClientInfo): boolean {
-  return mode === 'always' || (mode === 'loopback' && isLocalClient(client));
-}
-
-function aclOf({ aclFile, mosquittoAclFile }: ListenerConfig): AclConfig {
-  return { file: aclFile, mosquittoFile: mosquittoAclFile };
-}
-
-function filesReadOnce({ bearerFile, bindPasswordFile, ca }: AuthenticatorConfig): string[] {
-  return [bearerFile, bindPasswordFile, ca].filter(file => file !== undefined);
 }
 
 function hasStore({ authenticators }: Access): boolean {

@@ -1,0 +1,92 @@
+/** Who may connect to a listener, and what its clients may do there. */
+import {
+  Acl,
+  type Authenticator,
+  AuthenticatorChain,
+  Authorizer,
+  joinedMethod,
+} from '@godwit/auth';
+import type { AuthMethod, AuthRequest, ClientInfo } from '@godwit/broker';
+import { ReasonCode } from '@godwit/protocol';
+import type { AuthConfig, ListenerConfig } from '../config/config.ts';
+import { hasOwnAccess } from '../config/live-keys.ts';
+import { isLocalClient } from '../loopback.ts';
+import type { Opened } from './authenticator-set.ts';
+
+export interface Policy {
+  readonly authenticators: readonly Authenticator[];
+  readonly chain: AuthenticatorChain;
+  readonly anonymous: AuthConfig['allowAnonymous'];
+  readonly authorizer: Authorizer;
+  readonly hooks: Authorizer['hooks'];
+}
+
+const nothingAllowed = new Authorizer(new Acl({ stages: [] }));
+
+/** The policy of a listener that a reload has removed, together with its rules. */
+export const closedPolicy: Policy = {
+  authenticators: [],
+  chain: new AuthenticatorChain({ links: [], allowsAnonymous: () => false }),
+  anonymous: 'never',
+  authorizer: nothingAllowed,
+  hooks: { ...nothingAllowed.hooks, isStillWelcome: () => false },
+};
+
+/** @param listener undefined stands for all listeners without a name */
+export function newPolicy(
+  listener: ListenerConfig | undefined,
+  opened: readonly Opened[],
+  auth: AuthConfig,
+  authorizer: Authorizer,
+): Policy {
+  const links = opened
+    .filter(({ config }) => config.listeners?.some(name => name === listener?.name) ?? true)
+    .map(({ config, authenticator }) => ({ authenticator, onError: config.onError }));
+  const mode =
+    listener?.allowAnonymous ?? auth.allowAnonymous ?? (opened.length > 0 ? 'never' : 'loopback');
+  const chain = new AuthenticatorChain({
+    links,
+    allowsAnonymous: request => allowsAnonymous(mode, request),
+    timeoutMs: auth.timeoutMs,
+  });
+  const authenticators = links.map(({ authenticator }) => authenticator);
+  return { authenticators, chain, anonymous: mode, authorizer, hooks: authorizer.hooks };
+}
+
+/** Begins an enhanced authentication with the authenticators of a policy that have this method. */
+export function beginMethod(
+  { authenticators }: Policy,
+  name: string,
+  request: AuthRequest,
+): ReturnType<AuthMethod['begin']> {
+  const methods = authenticators
+    .flatMap(one => one.authMethods ?? [])
+    .filter(method => method.name === name);
+  // Tokens may come from several issuers. SCRAM never refuses at its first step, so the first
+  // password file handles it.
+  if (methods.length > 0) return joinedMethod(methods).begin(request);
+  return { next: () => ({ reasonCode: ReasonCode.notAuthorized }) };
+}
+
+/** @throws Error if the policy of a listener could not be found by the listener's name */
+export function checkNames(
+  listeners: readonly ListenerConfig[],
+  running: readonly ListenerConfig[],
+): void {
+  if (listeners.some(one => one.name === undefined && hasOwnAccess(one))) {
+    throw new Error('a listener with allowAnonymous or its own rules needs a name');
+  }
+  const unnamed = (all: readonly ListenerConfig[]): number =>
+    all.filter(({ name }) => name === undefined).length;
+  const hasNewName = listeners.some(
+    ({ name }) => name !== undefined && !running.some(one => one.name === name),
+  );
+  if (hasNewName && unnamed(listeners) < unnamed(running)) {
+    // Its connected clients carry no name, so they would escape the listener's rules.
+    throw new Error('giving a running listener a name needs a restart');
+  }
+}
+
+export function allowsAnonymous(mode: AuthConfig['allowAnonymous'], client: ClientInfo): boolean {
+  return mode === 'always' || (mode === 'loopback' && isLocalClient(client));
+}
