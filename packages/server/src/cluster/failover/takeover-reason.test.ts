@@ -14,8 +14,8 @@ const well: HomeSigns = {
 const cases: readonly [string, Partial<HomeSigns>, TakeoverReason | null][] = [
   ['a short stall', { silentMs: 4_900 }, null],
   ['a long stall', { silentMs: 5_000 }, 'home is silent'],
-  ['a stall during a recovery', { phase: 'recovering', silentMs: 14_900 }, null],
-  ['a freeze during a recovery', { phase: 'recovering', silentMs: 15_000 }, 'home is silent'],
+  ['a stall during a recovery', { phase: 'recovering', silentMs: 4_900 }, null],
+  ['a freeze during a recovery', { phase: 'recovering', silentMs: 5_000 }, 'home is silent'],
   [
     'a death during a recovery',
     { phase: 'recovering', silentMs: 1_500, isRefused: true },

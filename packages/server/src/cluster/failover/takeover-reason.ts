@@ -5,11 +5,6 @@ import type { HomeRecord } from '@godwit/storage-local/replicated';
 const refusedMs = 1_500;
 /** After an outage of the log servers, a home that is still linked has this long to be heard. */
 const hearingMs = 3_000;
-/**
- * A recovering home may be silent this many times as long. If its recovery stalls a slow machine,
- * its successor would stall at the same point, and no node would ever finish.
- */
-const recoveryFactor = 3;
 /** A home without links says so after this long; a door then replaces it if it cannot link. */
 export const isolatedMs = 10_000;
 
@@ -31,8 +26,7 @@ export function takeoverReason(signs: HomeSigns, takeoverMs: number): TakeoverRe
   if (phase === 'adopting' || writableMs === null) return null;
   if (phase === 'released') return 'no home';
   if (signs.isRefused && silentMs >= refusedMs) return 'home is gone';
-  const patienceMs = phase === 'recovering' ? recoveryFactor * takeoverMs : takeoverMs;
-  if (silentMs >= patienceMs && (unlinkedMs > 0 || writableMs >= hearingMs))
+  if (silentMs >= takeoverMs && (unlinkedMs > 0 || writableMs >= hearingMs))
     return 'home is silent';
   return signs.isIsolated && unlinkedMs >= isolatedMs ? 'home is isolated' : null;
 }
