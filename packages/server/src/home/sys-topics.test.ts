@@ -1,8 +1,9 @@
-import { equal, match } from 'node:assert/strict';
+import { deepEqual, equal, match } from 'node:assert/strict';
 import { test } from 'node:test';
 import { Broker } from '@godwit/broker';
-import { bytes, RawClient, VirtualClock } from '@godwit/testkit';
+import { bytes, RawClient, until, VirtualClock } from '@godwit/testkit';
 import { memoryPair } from '@godwit/transport';
+import { TestHomes } from '../testing/test-homes.ts';
 import { SysTopics } from './sys-topics.ts';
 
 test('what changed is published after each interval, retained', async () => {
@@ -50,4 +51,25 @@ test('sent packets, shared subscriptions and expired sessions are counted', asyn
   near.destroy();
   await clock.advance(3_000);
   equal(value('clients/expired'), '1');
+});
+
+test('the sums go on without a home that has never answered, and say that it is missing', async () => {
+  await using homes = await TestHomes.start();
+  await homes.connect(homes.keyAt(2));
+  await homes.stop(1);
+  const [{ broker, homeAdmin }] = homes.servers;
+  const clock = new VirtualClock();
+  const sys = new SysTopics(broker, clock);
+  const value = (name: string): string =>
+    new TextDecoder().decode(broker.inspector.retainedMessage(`$SYS/broker/${name}`)?.payload);
+  sys.join(homeAdmin!);
+  sys.start(10);
+  await until(() => value('uptime') === '0 seconds');
+  deepEqual([value('homes/missing'), value('clients/connected')], ['1', '1']);
+  await homes.start(1);
+  await homes.linked();
+  await homes.connect(homes.keyAt(1));
+  await clock.advance(10_000);
+  await until(() => value('uptime') === '10 seconds');
+  deepEqual([value('homes/missing'), value('clients/connected')], ['0', '2']);
 });

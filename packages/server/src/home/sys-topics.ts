@@ -68,8 +68,7 @@ export class SysTopics {
   readonly #highest: Map<string, number>;
   /** Null while publishing is stopped. */
   #timer: Timer | null;
-  /** Yields null while a home has never answered, because the sums would be too small. */
-  #read = (): Promise<Reading | null> => readingOf(this.#broker);
+  #read = (): Promise<Reading> => readingOf(this.#broker);
   #publish = async (values: readonly Value[]): Promise<void> => {
     for (const [name, value] of values) this.#say(name, String(value));
   };
@@ -87,22 +86,23 @@ export class SysTopics {
 
   /** Call this on every home. The first home then sums all readings, and each home publishes them. */
   join({ calls }: HomeAdmin): void {
-    const readAt = calls.define<null, Reading>('sysReading', () => readingOf(this.#broker));
+    const readAt = calls.define<null, Reading>('sysReading', this.#read);
     const publishAt = calls.define('sysPublish', this.#publish);
     const readings = new Map<number, Reading>();
     this.#read = async () => {
+      const sum: Reading = { 'homes/missing': 0 };
       // A home that does not answer keeps its last reading, or its counters would jump.
       await calls.gather(home =>
         readAt(home, null).then(
           one => void readings.set(home, one),
-          () => {},
+          () => {
+            sum['homes/missing'] += 1;
+          },
         ),
       );
-      const sum: Reading = {};
       for (const home of calls.network.homes()) {
-        const reading = readings.get(home);
-        if (reading === undefined) return null;
-        for (const [key, value] of Object.entries(reading)) sum[key] = (sum[key] ?? 0) + value;
+        for (const [key, value] of Object.entries(readings.get(home) ?? {}))
+          sum[key] = (sum[key] ?? 0) + value;
       }
       return sum;
     };
@@ -128,18 +128,17 @@ export class SysTopics {
     const reading = await this.#read();
     // Publishing, and the broker, may have stopped in the meantime.
     if (this.#timer !== timer) return;
-    if (reading !== null) this.#average(reading, intervalSeconds);
+    this.#average(reading, intervalSeconds);
     await this.#publish([...this.#values(reading)]);
   }
 
-  *#values(reading: Reading | null): Generator<Value> {
+  *#values(reading: Reading): Generator<Value> {
     const heap = process.memoryUsage().heapUsed;
     yield ['version', `godwit version ${version()}`];
     yield ['uptime', `${Math.floor((this.#clock.monotonicMs() - this.#startedMs) / 1000)} seconds`];
+    yield ['clients/maximum', this.#highestOf('clients', reading['clients/connected'])];
     yield ['heap/current', heap];
     yield ['heap/maximum', this.#highestOf('heap', heap)];
-    if (reading === null) return;
-    yield ['clients/maximum', this.#highestOf('clients', reading['clients/connected'])];
     yield* Object.entries(reading).filter(([topic]) => !topic.startsWith('load/'));
     for (const [topic, value] of this.#averages) yield [topic, value.toFixed(2)];
   }
