@@ -382,16 +382,9 @@ export class Broker {
     this.#context.memory.reserve(bytes);
   }
 
-  /** Lets a store of users count against the memory budget. */
+  /** Lets a store of users count against the memory budget, unless `limits.memoryBudgetBytes` is set. */
   get userMemory(): UserMemory {
-    const { memory } = this.#context;
-    return {
-      roomBytes: isSmall => memory.roomBytes('users', isSmall),
-      set(bytes) {
-        memory.users = bytes;
-        memory.sample();
-      },
-    };
+    return this.#context.memory.userMemory;
   }
 
   /** The broker's load, measured against `limits.loopDelayMaxMs` and `limits.memoryBytesMax`. */

@@ -293,10 +293,10 @@ export class UserStore implements UserList {
       const growth = userBytes(name, json) - userBytes(name, old);
       if (old === null || growth > assuredBytes) bytes += growth;
     }
-    const room = Math.max(0, this.#opened().memory?.roomBytes(writes.length === 1) ?? bytes);
+    const room = Math.max(0, this.#opened().memory?.roomBytes() ?? bytes);
     if (bytes <= room) return writes;
     throw new RangeError(
-      `no user was stored: this change needs ${Math.ceil(bytes / 1000)} kB, and the memory budget has ${Math.floor(room / 1000)} kB left for users; remove users, or give the broker more memory (limits.memoryBudgetBytes)`,
+      `no user was stored: this change needs ${Math.ceil(bytes / 1000)} kB, and the memory budget has ${Math.floor(room / 1000)} kB left for users; remove users, or give the machine or container more memory`,
     );
   }
 

@@ -304,3 +304,16 @@ test('a search for retained messages ends when a home without shares is removed'
   await world.clock.advance(20_000);
   assert.deepEqual([world.map.homes, whileOpen - counted()], [['a', 'b'], 1200]);
 });
+
+test('stored users count only against a budget that nobody has set, and no other holder keeps them out', () => {
+  const { broker: withBudget } = testBroker({ limits });
+  withBudget.userMemory.set(limits.memoryBudgetBytes);
+  assert.equal(withBudget.memory.holders.users, 0);
+  assert.equal(withBudget.userMemory.roomBytes(), Number.POSITIVE_INFINITY);
+  const { broker } = testBroker();
+  const room = (broker.memory.poolBytes * 4) / 5;
+  broker.publish('picture', picture, { retain: true });
+  broker.userMemory.set(1000);
+  assert.equal(broker.memory.holders.users, 1000);
+  assert.equal(broker.userMemory.roomBytes(), room - 1000);
+});

@@ -25,7 +25,7 @@ const counters = {
   incoming: 'memoryRefusedIncoming',
   outgoing: 'memoryRefusedOutgoing',
 } as const;
-type AskingHolder = Exclude<keyof typeof counters, 'outgoing'> | 'users';
+type AskingHolder = Exclude<keyof typeof counters, 'outgoing'>;
 /** Unsent data, the backlogs of flows, streams and work queues, and messages for other homes. */
 type BufferHolder = 'outgoing' | 'backlogs' | 'peers';
 
@@ -39,7 +39,7 @@ export interface MemoryReport {
   /** The size of the caches, which shrink as the holders grow. */
   readonly cacheBytes: number;
   /** The estimated bytes of each holder. */
-  readonly holders: Readonly<Record<AskingHolder | BufferHolder | 'unwritten', number>>;
+  readonly holders: Readonly<Record<AskingHolder | BufferHolder | 'unwritten' | 'users', number>>;
   /**
    * The option that Node needs to use the whole budget, such as `--max-old-space-size=8192`. It is
    * present only while a smaller heap is almost full.
@@ -49,11 +49,8 @@ export interface MemoryReport {
 
 /** The value of {@link Broker.userMemory}. */
 export interface UserMemory {
-  /**
-   * The bytes by which the stored users may still grow.
-   * @param isSmall a single user asks, which may use the reserve
-   */
-  roomBytes(isSmall: boolean): number;
+  /** The bytes by which the stored users may still grow. */
+  roomBytes(): number;
   /** Sets the bytes that all stored users take now. */
   set(bytes: number): void;
 }
@@ -138,12 +135,14 @@ export class MemoryBudget {
   subscriptions = 0;
   connections = 0;
   wills = 0;
-  users = 0;
   incoming = 0;
   storedQueues = 0;
   readonly unwritten: Unwritten;
   readonly garbage: Garbage;
   #queues = 0;
+  #users = 0;
+  /** An operator who sets a budget leaves room for the stored users outside of it. */
+  readonly #countsUsers: boolean;
   /** Bytes of the large payloads in queues and retained messages. */
   payloadBytes = 0;
   /** The queues may grow to this size without a look at the other holders. */
@@ -164,6 +163,7 @@ export class MemoryBudget {
   /** @param bytes 0 stands for this thread's part of the machine or container */
   constructor(bytes: number, metrics: Metrics, groupKey: object = metrics) {
     this.bytes = Math.floor(bytes || machineBytes());
+    this.#countsUsers = bytes === 0;
     this.bufferBytesMax = Math.floor(this.bytes * bufferFraction);
     this.unwritten = new Unwritten(this.bufferBytesMax / packetCopies);
     this.garbage = new Garbage(this.bytes);
@@ -198,9 +198,25 @@ export class MemoryBudget {
     return Math.floor(this.basePoolBytes / (packetCopies + 1));
   }
 
+  /** Stored users take room from the other holders, but those never keep a user out. */
+  get userMemory(): UserMemory {
+    if (!this.#countsUsers) return { roomBytes: () => Number.POSITIVE_INFINITY, set() {} };
+    return {
+      roomBytes: () =>
+        this.#group.reduce(
+          (room, one) => room - one.#users,
+          (this.basePoolBytes * timesFree) / (timesFree + 1),
+        ),
+      set: bytes => {
+        this.#users = bytes;
+        this.sample();
+      },
+    };
+  }
+
   /** The brokers of a group each report an equal part of the budget, so that their reports add up. */
   get report(): MemoryReport {
-    const { subscriptions, storedQueues, incoming, users, heapOption } = this;
+    const { subscriptions, storedQueues, incoming, heapOption } = this;
     const [queues, retained, sessions] = [this.#queues, this.#retained, this.#sessions];
     const buffers = { outgoing: 0, unwritten: this.unwritten.bytes, backlogs: 0, peers: 0 };
     for (const [holder, bytes] of this.#buffers) buffers[holder] += bytes();
@@ -217,7 +233,7 @@ export class MemoryBudget {
         sessions,
         subscriptions,
         incoming,
-        users,
+        users: this.#users,
         ...buffers,
       },
       ...(heapOption !== undefined && { heapOption }),
@@ -394,7 +410,7 @@ export class MemoryBudget {
     let free = this.poolBytes;
     for (const one of this.#group) {
       free -= one.#sessions + one.subscriptions + one.#queues + one.storedQueues + one.#retained;
-      free -= one.users + one.incoming + one.unwritten.bytes + one.#bufferBytes;
+      free -= one.#users + one.incoming + one.unwritten.bytes + one.#bufferBytes;
     }
     return free;
   }
