@@ -37,6 +37,29 @@ test('ten thousand users that are put together become durable together', async (
   assert.equal(count, 10_000);
 });
 
+for (const call of ['syncDirectory', 'write', 'datasync'] as const) {
+  test(`a spare segment is closed when its ${call} fails`, async t => {
+    const world = new World();
+    const { disk, clock } = world;
+    const { engine } = await world.start();
+    await clock.advance(1000);
+    const fail = t.mock.fn(() => Promise.reject(new Error('the disk is gone')));
+    const open = disk.open.bind(disk);
+    t.mock.method(disk, 'open', async (name: string, create: boolean) => {
+      const file = await open(name, create);
+      if (create && name.startsWith('accept-'))
+        Object.assign(call === 'syncDirectory' ? disk : file, { [call]: fail });
+      return file;
+    });
+    for (let n = 0; n < 100 && fail.mock.callCount() === 0; n += 1) {
+      engine.accepts.offer(new Uint8Array(KIB), 0, KIB, 1);
+      await clock.advance(100);
+    }
+    await engine.kill();
+    assert.deepEqual([fail.mock.callCount() > 0, world.open], [true, 0]);
+  });
+}
+
 suite('damage and torn ends', () => {
   for (const prefix of ['accept-', 'state-']) {
     test(`a flipped bit in the middle of ${prefix}* is refused, with its place`, async () => {
