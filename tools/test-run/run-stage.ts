@@ -11,8 +11,6 @@ import { TestProcess } from './test-process.ts';
 const memoryFolder = '/dev/shm';
 /** Free space needed in the memory folder; test servers preallocate files of 64 MiB. */
 const roomBytesMin = 4 * 1024 ** 3;
-/** A shared process keeps what its files have loaded, and a large heap slows later tests down. */
-const filesPerProcess = 40;
 
 function hasRoomInMemory(): boolean {
   try {
@@ -41,12 +39,10 @@ export async function runStage(
   const work = async (): Promise<void> => {
     while (waiting.length > 0) {
       await using tests = new TestProcess(options);
-      let filesLeft = stage.sharesProcess ? filesPerProcess : 1;
       do {
         const file = waiting.shift()!;
         await report.follow(file, onEvent => tests.run(file, onEvent));
-        filesLeft -= 1;
-      } while (filesLeft > 0 && !tests.isStopped && waiting.length > 0);
+      } while (stage.sharesProcess && !tests.isStopped && waiting.length > 0);
     }
   };
   await Promise.all(Array.from({ length: stage.processes }, work));

@@ -7,7 +7,7 @@
 import type { Clock, Random } from '@godwit/runtime';
 import { EngineError } from '@godwit/storage';
 import type { Disk, DiskFile, SyncingFile } from './disk.ts';
-import { SimulatedFile } from './simulated-file.ts';
+import { SimulatedFile, snapshotOf } from './simulated-file.ts';
 
 /** A change of the directory that was not synced yet. */
 interface DirectoryChange {
@@ -142,7 +142,7 @@ export class SimulatedDisk implements Disk {
   #handle(file: SimulatedFile, isSyncing = false): DiskFile {
     return {
       write: (bytes, at) => {
-        const copy = new Uint8Array(bytes);
+        const copy = snapshotOf(bytes);
         return this.#call(
           () => {
             // A write that fails while it syncs may have left its bytes in the file.

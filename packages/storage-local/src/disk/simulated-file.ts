@@ -8,6 +8,14 @@ import type { Random } from '@godwit/runtime';
 /** The unit that real disks write atomically. */
 const SECTOR_BYTES = 512;
 
+const ZEROS = new Uint8Array(1024 * 1024);
+
+/** A copy of `bytes` that must not be changed. Zeros, with which a log prepares its files, are shared. */
+export function snapshotOf(bytes: Uint8Array): Uint8Array {
+  const zeros = ZEROS.subarray(0, bytes.length);
+  return Buffer.compare(bytes, zeros) === 0 ? zeros : new Uint8Array(bytes);
+}
+
 /** A write that was not synced; without bytes, a change of length. */
 interface Unsynced {
   readonly at: number;
@@ -34,9 +42,7 @@ export class SimulatedFile {
   }
 
   read(into: Uint8Array, at: number): number {
-    const found = this.content.subarray(at, at + into.length);
-    into.set(found);
-    return found.length;
+    return this.#seen.read(into, at);
   }
 
   truncate(size: number): void {
@@ -66,8 +72,7 @@ export class SimulatedFile {
   lose(random: Random): void {
     const mood = random.uint32() % 4;
     this.#persist(mood === 0 ? () => false : mood === 1 ? null : () => coin(random));
-    this.#seen = new Content();
-    this.#seen.write(this.#platter.bytes, 0);
+    this.#seen = this.#platter.copy();
   }
 
   /** Persists the unsynced sectors for which `keep` returns true, or all if it is null. */
@@ -93,28 +98,51 @@ export class SimulatedFile {
   }
 }
 
-/** A growable byte buffer. */
+/** A growable byte buffer. The zeros at its end take no memory. */
 class Content {
   length = 0;
   #bytes = new Uint8Array(0);
 
   get bytes(): Uint8Array {
+    this.#allocate(this.length);
     return this.#bytes.subarray(0, this.length);
   }
 
+  copy(): Content {
+    const copy = new Content();
+    copy.length = this.length;
+    copy.#bytes = this.#bytes.slice(0, this.length);
+    return copy;
+  }
+
+  read(into: Uint8Array, at: number): number {
+    const count = Math.max(0, Math.min(into.length, this.length - at));
+    const found = this.#bytes.subarray(at, at + count);
+    into.set(found);
+    into.fill(0, found.length, count);
+    return count;
+  }
+
   write(bytes: Uint8Array, at: number): void {
-    if (at + bytes.length > this.length) this.resize(at + bytes.length);
-    this.#bytes.set(bytes, at);
+    const end = at + bytes.length;
+    this.length = Math.max(this.length, end);
+    if (bytes.buffer === ZEROS.buffer) this.#bytes.fill(0, at, end);
+    else {
+      this.#allocate(end);
+      this.#bytes.set(bytes, at);
+    }
   }
 
   resize(size: number): void {
-    if (size > this.#bytes.length) {
-      const larger = new Uint8Array(Math.max(size, 2 * this.length));
-      larger.set(this.bytes);
-      this.#bytes = larger;
-    }
-    if (size < this.length) this.#bytes.fill(0, size, this.length);
+    this.#bytes.fill(0, size, this.length);
     this.length = size;
+  }
+
+  #allocate(size: number): void {
+    if (size <= this.#bytes.length) return;
+    const larger = new Uint8Array(Math.max(size, 2 * this.#bytes.length));
+    larger.set(this.#bytes);
+    this.#bytes = larger;
   }
 }
 
