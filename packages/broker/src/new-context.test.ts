@@ -102,7 +102,7 @@ test('a session resumes on an outlet that is not a connection', async () => {
   const { parts, burst } = await joined();
   const sent: [text: string, packetId: number][] = [];
   const outlet: Outlet = {
-    withProperties: true,
+    isMqtt5: true,
     isFull: false,
     publish: (message, _, packetId) => sent.push([payloadOf(message), packetId]) > 0,
     understands: () => false,

@@ -262,7 +262,7 @@ export class Connection extends ReadingSide implements StreamHandlers, Outlet {
       if (this.phase === Phase.connecting) this.terminate();
       return;
     }
-    if (this.withProperties && details !== null) {
+    if (this.isMqtt5 && details !== null) {
       this.sendLast({ type: PacketType.disconnect, reasonCode }, details);
     }
     this.reasonCode = reasonCode;

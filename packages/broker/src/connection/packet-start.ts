@@ -18,14 +18,14 @@ export function announcedBytes(start: Uint8Array): number {
 /** @returns null unless `start` shows a PUBLISH whose payload exceeds `payloadBytesMax` */
 export function oversizedPublish(
   start: Uint8Array,
-  withProperties: boolean,
+  isMqtt5: boolean,
   payloadBytesMax: number,
 ): SkippedPublish | null {
   const { first, end } = blockAt(start, 1);
   if (start[0] >> 4 !== PacketType.publish || first + 2 > start.length) return null;
   const hasPacketId = (start[0] & 0x06) !== 0;
   const idEnd = first + 2 + ((start[first] << 8) | start[first + 1]) + (hasPacketId ? 2 : 0);
-  const payloadStart = withProperties ? blockAt(start, idEnd).end : idEnd;
+  const payloadStart = isMqtt5 ? blockAt(start, idEnd).end : idEnd;
   if (payloadStart > start.length || end - payloadStart <= payloadBytesMax) return null;
   const header = [start[0]];
   for (let rest = payloadStart - first; rest > 0; rest >>= 7) {

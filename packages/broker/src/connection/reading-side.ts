@@ -216,7 +216,7 @@ export abstract class ReadingSide extends SendingSide {
     if (size <= smallBytes || !Number.isFinite(size)) return;
     // A trace shows the packet as it was sent.
     if (this.tap === null)
-      this.skipped = oversizedPublish(carried, this.withProperties, this.payloadBytesMax);
+      this.skipped = oversizedPublish(carried, this.isMqtt5, this.payloadBytesMax);
     if (this.skipped !== null) {
       this.#reader = null;
       this.#countUnfinished(this.skipped.packet.length);

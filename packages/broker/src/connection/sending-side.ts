@@ -68,7 +68,7 @@ export abstract class SendingSide extends SilenceDeadline implements OutboxOwner
   abstract onOutboxDrained(): void;
 
   /** Version 5.0: packets have properties. */
-  get withProperties(): boolean {
+  get isMqtt5(): boolean {
     return this.version === 5;
   }
 
@@ -92,16 +92,14 @@ export abstract class SendingSide extends SilenceDeadline implements OutboxOwner
   }
 
   fits(message: Message, qos: QoS, identifiers: Uint8Array | null): boolean {
-    const { withProperties } = this;
-    const extraBytes = withProperties ? (identifiers?.length ?? 0) : 0;
-    return (
-      publishFrameSize(message, withProperties, qos > 0, extraBytes) <= this.peerPacketBytesMax
-    );
+    const { isMqtt5 } = this;
+    const extraBytes = isMqtt5 ? (identifiers?.length ?? 0) : 0;
+    return publishFrameSize(message, isMqtt5, qos > 0, extraBytes) <= this.peerPacketBytesMax;
   }
 
   understands(run: PublishRun): boolean {
     return (
-      run.withProperties === this.withProperties &&
+      run.withProperties === this.isMqtt5 &&
       this.outboundAliases === null &&
       run.largest <= this.peerPacketBytesMax
     );
@@ -143,7 +141,7 @@ export abstract class SendingSide extends SilenceDeadline implements OutboxOwner
   /** Sends PUBACK, PUBREC, PUBREL or PUBCOMP. Only MQTT 5.0 gets the reason code. */
   acknowledge(type: AcknowledgementPacket['type'], packetId: number, reasonCode: number): void {
     this.context.metrics.controlPacketsSent += 1;
-    appendAcknowledgement(this.outbox, type, packetId, this.withProperties ? reasonCode : 0);
+    appendAcknowledgement(this.outbox, type, packetId, this.isMqtt5 ? reasonCode : 0);
   }
 
   /** Refuses a PUBLISH with PUBACK or PUBREC. Before 5.0 the client sees this as success. */

@@ -296,7 +296,7 @@ export class ConnectHandler {
     };
     const packetBytesMax = connection.negotiatePacketLimit();
     let keepAlive = packet.keepAlive;
-    if (connection.withProperties) {
+    if (connection.isMqtt5) {
       const imposed = serverKeepAlive(keepAlive, limits.keepAliveMaxSeconds);
       connack.properties = {
         ...this.#negotiatedProperties(connection, packet, expirySeconds, imposed, packetBytesMax),

@@ -86,7 +86,7 @@ export class FastLane {
     this.flush();
     this.#from = connection;
     this.#route = route;
-    this.#run.begin(reader, view, connection.withProperties);
+    this.#run.begin(reader, view, connection.isMqtt5);
   }
 
   /** Adds the connection's current packet if all checks of the previous one hold for it too. */
@@ -179,7 +179,7 @@ export class FastLane {
       if (changes < topicEnds.length && start + reader.start === topicEnds[changes]) changes += 1;
       const topic = changes < topicEnds.length ? this.#earlierTopics[changes] : route.topic;
       view.read(reader.bytes, reader.header, reader.bodyStart, reader.end, from.version);
-      message.setView(view, topic, from.client.clientId, reader.start, from.withProperties);
+      message.setView(view, topic, from.client.clientId, reader.start, from.isMqtt5);
       if (view.messageExpiryAt >= 0) message.startExpiry(this.#context.clock.wallMs());
       arena.left = run.end - start - reader.start;
       if (hasGroups) this.#context.router.deliver(message, route);
@@ -204,7 +204,7 @@ function answerTo({ qos }: PublishRun): typeof PacketType.puback | typeof Packet
 function acknowledge(run: PublishRun, from: Connection, isWanted: boolean): void {
   const { bytes, count, idsAt } = run;
   const header = answerTo(run) << 4;
-  const hasReason = !isWanted && from.withProperties;
+  const hasReason = !isWanted && from.isMqtt5;
   const size = hasReason ? 5 : 4;
   let at = from.outbox.claim(count * size);
   const into = from.outbox.bytes;

@@ -18,7 +18,7 @@ export function decode(connection: Connection): Packet {
 
 /** Refuses an invalid filter. Before MQTT 5.0, that ends the connection. */
 export function invalidFilter(connection: Connection, filter: string): number {
-  if (connection.withProperties) return ReasonCode.topicFilterInvalid;
+  if (connection.isMqtt5) return ReasonCode.topicFilterInvalid;
   throw new ProtocolError(
     ReasonCode.topicFilterInvalid,
     `topic filter is not valid: ${quotedTopic(filter)}`,

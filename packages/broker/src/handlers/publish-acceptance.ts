@@ -68,7 +68,7 @@ export class PublishAcceptance {
     }
     if (durability?.isFull && needsStorage(message, route)) {
       // Before 5.0 a PUBLISH cannot be refused, so the publisher has to wait.
-      if (!connection.withProperties && message.qos > 0) {
+      if (!connection.isMqtt5 && message.qos > 0) {
         // If the client reconnects meanwhile, its resend must not pass for a duplicate.
         if (message.qos === 2) connection.session!.inbound.release(packetId);
         return this.#wait(durability.room(connection), connection, message.kept(), route, packetId);
@@ -84,7 +84,7 @@ export class PublishAcceptance {
       return this.#wait(queueGate.pause(), connection, message.kept(), route, packetId);
     }
     if (verdict === 'refuse' || queueGate.rejects(message, route)) {
-      if (!connection.withProperties && message.qos > 0) {
+      if (!connection.isMqtt5 && message.qos > 0) {
         if (message.qos === 2) connection.session!.inbound.release(packetId);
         return this.#wait(queueGate.pause(), connection, message.kept(), route, packetId);
       }
@@ -102,8 +102,8 @@ export class PublishAcceptance {
   }
 
   /** Before 5.0, a publisher learns of a refusal only by the disconnect of the policy `reject`. */
-  #hearsRefusal({ withProperties }: Connection, { qos }: Message): boolean {
-    return qos > 0 && (withProperties || this.#context.queueFullPolicy === 'reject');
+  #hearsRefusal({ isMqtt5 }: Connection, { qos }: Message): boolean {
+    return qos > 0 && (isMqtt5 || this.#context.queueFullPolicy === 'reject');
   }
 
   /** A delayed message exists only in the retained store, so it must not be acknowledged without room. */
@@ -143,7 +143,7 @@ export class PublishAcceptance {
       ? this.#distributeFromSite(connection, message, route)
       : distribute(this.#context, message, route, publisher, packetId, mayRefuse);
     if (distributed === unstored) {
-      if (!connection.withProperties && message.qos > 0) {
+      if (!connection.isMqtt5 && message.qos > 0) {
         return this.#storeLater(connection, message, route, packetId);
       }
       metrics.messagesDroppedStorageFull += 1;
@@ -151,7 +151,7 @@ export class PublishAcceptance {
     const { reasonCode, isStored } = distributed;
     if (distributed === unstored) recordRefusal(connection, message, 'storage_full');
     else if (reasonCode >= 0x80) this.#recordUnretained(connection, message);
-    const isUntold = reasonCode >= 0x80 && message.qos > 0 && !connection.withProperties;
+    const isUntold = reasonCode >= 0x80 && message.qos > 0 && !connection.isMqtt5;
     if (isUntold && this.#context.queueFullPolicy === 'reject') {
       // A retained message above its quota. Before 5.0, any acknowledgement means success.
       if (message.qos === 2) connection.session!.inbound.release(packetId);
@@ -331,7 +331,7 @@ export function acknowledge(
     else connection.acknowledge(PacketType.puback, packetId, reasonCode);
   } else if (message.qos === 2) {
     // [MQTT-4.3.3-9]
-    if (reasonCode >= 0x80 && connection.withProperties) session.inbound.release(packetId);
+    if (reasonCode >= 0x80 && connection.isMqtt5) session.inbound.release(packetId);
     if (!isHere) return;
     if (refusal !== null) connection.refusePublish(PacketType.pubrec, packetId, refusal);
     else connection.acknowledge(PacketType.pubrec, packetId, reasonCode);

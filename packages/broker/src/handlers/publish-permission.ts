@@ -90,7 +90,7 @@ export class PublishPermission {
       if (isCurrent) this.#undecided.delete(session);
     }
     if (hookRunner.isStopped || (!isCurrent && message.qos > 0)) return;
-    if (refusal === noAnswer && message.qos > 0 && !connection.withProperties) {
+    if (refusal === noAnswer && message.qos > 0 && !connection.isMqtt5) {
       // Before 5.0, any acknowledgement means success.
       connection.disconnect(refusal.reasonCode);
       return;

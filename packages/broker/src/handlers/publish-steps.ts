@@ -73,14 +73,14 @@ export class PublishSteps {
     { reasonCode, reasonString, text, substitute, disconnectsMqtt3 }: Rejection,
     packetId: number,
   ): void | Promise<void> {
-    if (disconnectsMqtt3 && !connection.withProperties) {
+    if (disconnectsMqtt3 && !connection.isMqtt5) {
       if (substitute !== null) this.#publisher.publish(substitute);
       allowResend(connection, message, packetId);
       connection.context.refusals.note(connection.client, { cause: 'schema', detail: text });
       connection.disconnect(reasonCode);
       return undefined;
     }
-    if (substitute !== null && (message.qos === 0 || !connection.withProperties)) {
+    if (substitute !== null && (message.qos === 0 || !connection.isMqtt5)) {
       // This client cannot be told, so its acknowledgement stands for the substitute.
       const encoded = encodeMessage(substitute, message.publisher);
       const route = this.#context.router.route(encoded.bytes, encoded.topicStart, encoded.topicEnd);

@@ -138,7 +138,7 @@ export class PublishHandler {
 
   /** Handles a PUBLISH that exceeds the client's rate limit. */
   onRefused(connection: Connection): void {
-    const { reader, withProperties, session } = connection;
+    const { reader, isMqtt5, session } = connection;
     const { metrics } = this.#context;
     this.#lane.flush();
     const view = this.#view;
@@ -147,7 +147,7 @@ export class PublishHandler {
     const { qos, packetId } = view;
     metrics.publishesRefusedRate += 1;
     // No acknowledgement can carry a refusal here, so disconnect with 0x96.
-    if (qos === 0 || !withProperties) {
+    if (qos === 0 || !isMqtt5) {
       connection.disconnect(ReasonCode.messageRateTooHigh);
       return;
     }
@@ -246,8 +246,8 @@ export class PublishHandler {
   #message(connection: Connection, view: PublishView, route: Route): Message {
     let message = this.#live;
     if (view.topicAlias === 0) {
-      const { reader, client, withProperties } = connection;
-      message.setView(view, route.topic, client.clientId, reader.start, withProperties);
+      const { reader, client, isMqtt5 } = connection;
+      message.setView(view, route.topic, client.clientId, reader.start, isMqtt5);
     } else {
       message.setWithoutAlias(view, route.topic, route.topicBytes, connection.client.clientId);
     }

@@ -390,7 +390,7 @@ function confirm(
   const userProperties = granted.flatMap(one => one?.request.feed?.granted() ?? []);
   // [MQTT-3.1.2-29]
   const saysMore =
-    connection.withProperties &&
+    connection.isMqtt5 &&
     connection.wantsProblemInformation &&
     (reasonString !== undefined || userProperties.length > 0);
   const properties = { ...(reasonString && { reasonString }), userProperties };

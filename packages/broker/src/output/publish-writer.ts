@@ -30,7 +30,7 @@ export interface PublishTarget {
   readonly context: WriterContext;
   readonly outbox: Outbox;
   readonly version: ProtocolVersion;
-  readonly withProperties: boolean;
+  readonly isMqtt5: boolean;
   readonly peerPacketBytesMax: number;
   readonly outboundAliases: OutboundAliases<string> | null;
 }
@@ -94,15 +94,15 @@ function write(
   identifiers: Uint8Array | null,
 ): boolean {
   const { frames } = message;
-  const { withProperties, outbox } = target;
-  const extra = withProperties ? identifiers : null;
+  const { isMqtt5, outbox } = target;
+  const extra = isMqtt5 ? identifiers : null;
   if (target.outboundAliases !== null) {
     return writeAliased(target, target.outboundAliases, message, header, packetId, extra);
   }
   if (frames === null || extra !== null || message.payloadSize >= sharedPayloadBytes) {
     return writeParts(target, message, header, packetId, extra, true);
   }
-  const layout = layoutOf(withProperties, packetId !== 0);
+  const layout = layoutOf(isMqtt5, packetId !== 0);
   if (frames.bytes[layout] === null) frames.require(layout, message);
   const start = frames.start[layout];
   const size = frames.end[layout] - start;
@@ -158,17 +158,17 @@ function writeParts(
   extra: Uint8Array | null,
   withTopic: boolean,
 ): boolean {
-  const { withProperties, outbox } = target;
+  const { isMqtt5, outbox } = target;
   const extraBytes = extra === null ? 0 : extra.length;
   const parts = withTopic ? message : message.withoutTopic();
-  const size = publishFrameSize(parts, withProperties, packetId !== 0, extraBytes);
+  const size = publishFrameSize(parts, isMqtt5, packetId !== 0, extraBytes);
   if (size > target.peerPacketBytesMax) return false;
   const isLarge = message.payloadSize >= sharedPayloadBytes;
   const headBytes = size - message.payloadSize;
   const at = outbox.claim(isLarge ? headBytes : size);
   const into = outbox.bytes;
-  const end = writePublishHead(into, at, parts, header, packetId, withProperties, extra);
-  if (withProperties && message.expiresAtMs !== 0) {
+  const end = writePublishHead(into, at, parts, header, packetId, isMqtt5, extra);
+  if (isMqtt5 && message.expiresAtMs !== 0) {
     const valueAt = end - (message.propertiesEnd - message.messageExpiryAt);
     writeUint32(into, valueAt, message.remainingSeconds(target.context.clock.wallMs()));
   }

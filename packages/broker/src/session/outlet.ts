@@ -10,7 +10,7 @@ export interface Outlet {
   /** Why the connection has ended, once it has. */
   readonly reasonCode?: number;
   /** The client speaks MQTT 5.0. */
-  readonly withProperties: boolean;
+  readonly isMqtt5: boolean;
   /** Too much is unsent. The outlet calls `Session.advance` when it has room again. */
   readonly isFull: boolean;
   /** Asks whether the client would be granted a subscription. A hook that fails counts as no. */

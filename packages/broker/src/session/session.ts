@@ -441,7 +441,7 @@ export class Session extends Deadline implements SharedReceiver, QueueOwner {
     this.#isCatchingUp = this.context.queueQos0;
     this.#outbound?.reset(this.inflightMax);
     // Only 5.0 has a Receive Maximum. Older clients are slowed down by their `DiskBacklog`.
-    this.#receiveMaximum = outlet.withProperties ? limits.receiveMaximum : 0x3fff_ffff;
+    this.#receiveMaximum = outlet.isMqtt5 ? limits.receiveMaximum : 0x3fff_ffff;
     this.#inbound?.reset(this.#receiveMaximum);
     if (durable !== null) {
       durable.attached();
