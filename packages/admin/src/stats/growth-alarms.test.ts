@@ -43,3 +43,13 @@ test('many users raise an alarm, and a limit of 0 raises none', async t => {
     ['the store of users is 85% full (850,000)'],
   );
 });
+
+test('the alarm for a small heap names the option that the broker needs', async t => {
+  const { broker } = await adminBench(t);
+  const report = { ...broker.memory, heapOption: '--max-old-space-size=8192' };
+  t.mock.getter(broker, 'memory', () => report);
+  deepEqual(
+    [...growthAlarms({ broker, users: null })].map(({ name, facts }) => [name, facts]),
+    [['memory', { command: 'NODE_OPTIONS=--max-old-space-size=8192' }]],
+  );
+});
