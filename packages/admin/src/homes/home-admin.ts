@@ -99,13 +99,18 @@ export class HomeAdmin {
     this.calls = calls;
     this.replication = new Replication(system, calls, mesh);
     this.taps = new EventTaps(system, calls);
-    this.routeAt = calls.define('route', async ({ route, ...call }: RouteCall) => {
-      const notes = {};
-      // The routes that run on other homes use neither the HTTP request nor other parts.
-      const input = { ...call, note: more => void Object.assign(notes, more) } as RouteInput;
-      const parts = { pager: this.#pager } as AppParts;
-      return { ...(await outcomeOf(() => homeRoute(route)(input, this.system, parts))), notes };
-    });
+    this.routeAt = calls.define(
+      'route',
+      async ({ route, ...call }: RouteCall) => {
+        const notes = {};
+        // The routes that run on other homes use neither the HTTP request nor other parts.
+        const input = { ...call, note: more => void Object.assign(notes, more) } as RouteInput;
+        const parts = { pager: this.#pager } as AppParts;
+        return { ...(await outcomeOf(() => homeRoute(route)(input, this.system, parts))), notes };
+      },
+      // The list of offline clients reads all presence records.
+      ({ route }) => route === 'get /offline-clients',
+    );
     this.reportAt = calls.define('report', (request: ReportRequest) => this.#report(request));
     this.metricsAt = calls.define('metrics', () => this.metrics());
     this.impactAt = calls.define('impact', (changes: readonly SettingChange[]) =>

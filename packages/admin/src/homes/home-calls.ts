@@ -1,8 +1,8 @@
 /**
- * Calls between homes, as JSON. A call ends within five seconds. Once a home has been silent for so
- * long, calls to it fail at once until it answers again.
+ * Calls between homes, as JSON. A call ends within five seconds, unless it is a long one. Once a home
+ * has been silent for five seconds, calls to it fail at once until it answers again.
  */
-import type { Clock } from '@godwit/runtime';
+import { type Clock, sleep } from '@godwit/runtime';
 import { Problem, type ProblemStatus } from '../http/problem.ts';
 import type { HomeNetwork } from './home-network.ts';
 
@@ -10,6 +10,9 @@ import type { HomeNetwork } from './home-network.ts';
 export const firstHome = 0;
 
 const timeoutMs = 5_000;
+/** A long call may take this time, as long as its home answers a ping after each `pingMs`. */
+const longTimeoutMs = 60_000;
+const pingMs = 500;
 /** A home that has never answered counts as starting for this long after the first call. */
 const startMs = 30_000;
 
@@ -72,15 +75,22 @@ export class HomeCalls {
     });
   }
 
-  /** Lets other homes call `handler`. Every home defines the same procedures. */
+  /**
+   * Lets other homes call `handler`. Every home defines the same procedures.
+   * @param isLong whether a call may need more than five seconds on a healthy home
+   */
   define<Input, Output>(
     name: string,
     handler: (input: Input) => Output | Promise<Output>,
+    isLong: (input: Input) => boolean = () => false,
   ): Procedure<Input, Output> {
     this.#handlers.set(name, handler);
     return async (home, input) => {
       if (home === this.network.self) return handler(input);
-      if (!this.#silent.has(home)) return resultOf(await this.#send(home, name, input));
+      if (!this.#silent.has(home))
+        return resultOf(
+          await (isLong(input) ? this.#sendLong(home, name, input) : this.#send(home, name, input)),
+        );
       void this.#ping(home);
       throw new NoAnswer(home);
     };
@@ -115,11 +125,26 @@ export class HomeCalls {
     this.#pinged.delete(home);
   }
 
-  async #send(home: number, name: string, input: unknown): Promise<HomeCallResult> {
+  async #sendLong(home: number, name: string, input: unknown): Promise<HomeCallResult> {
+    const ended = new AbortController();
+    const answer = this.#send(home, name, input, longTimeoutMs).finally(() => ended.abort());
+    while (!ended.signal.aborted) {
+      await Promise.race([answer, this.#send(home, 'ping', null)]);
+      await sleep(this.#clock, pingMs, ended.signal);
+    }
+    return answer;
+  }
+
+  async #send(
+    home: number,
+    name: string,
+    input: unknown,
+    waitMs: number = timeoutMs,
+  ): Promise<HomeCallResult> {
     const sentMs = this.#clock.monotonicMs();
     if (!this.#firstCallMs.has(home)) this.#firstCallMs.set(home, sentMs);
     try {
-      const answer = await this.network.ask(home, encode([name, input]), timeoutMs);
+      const answer = await this.network.ask(home, encode([name, input]), waitMs);
       this.#answeredMs.set(home, this.#clock.monotonicMs());
       this.#silent.delete(home);
       return decode(answer);
