@@ -1,9 +1,13 @@
 /** Makes a home's tables equal to the first home's, and reads only the entries that may differ. */
+import type { Clock } from '@godwit/runtime';
 import type { Page } from '../http/pager.ts';
 import type { SharedTable } from '../shared-table.ts';
 import type { Buckets, ChangeLogPosition, Changes, Entry, PageRequest } from './change-log.ts';
 
 type Tables = ReadonlyMap<string, SharedTable>;
+
+/** Keys that are listed before other work gets a turn. */
+const keysAtOnce = 10_000;
 
 /** The first home's change log. */
 export interface Source {
@@ -16,6 +20,7 @@ export async function copyChanges(
   source: Source,
   tables: Tables,
   first: Changes,
+  clock: Clock,
 ): Promise<ChangeLogPosition> {
   const copy = new Copy(tables);
   let changes = first;
@@ -24,7 +29,7 @@ export async function copyChanges(
     changes = await source.since(changes.position);
     if (changes.entries === null) throw new Error('the first home has forgotten some changes');
   }
-  await copy.finish(changes.entries ?? (await copyPages(source, tables, copy, changes)));
+  await copy.finish(changes.entries ?? (await copyPages(source, tables, copy, changes, clock)));
   // The caller has applied only the settings of the first answer.
   return { ...first.position, changes: changes.position.changes };
 }
@@ -35,13 +40,18 @@ async function copyPages(
   tables: Tables,
   copy: Copy,
   { digests }: Changes,
+  clock: Clock,
 ): Promise<Entry[]> {
   const buckets: Record<string, Buckets[string]> = {};
   const stale = new Map<string, Set<string>>();
   for (const [name, table] of tables) {
     const [own, wanted] = [table.digests?.(), digests?.[name]];
     if (own && wanted) buckets[name] = own.flatMap((one, at) => (one === wanted[at] ? [] : at));
-    stale.set(name, new Set(table.keys(buckets[name] && new Set(buckets[name]))));
+    const keys = new Set<string>();
+    for (const key of table.keys(buckets[name] && new Set(buckets[name]))) {
+      if (keys.add(key).size % keysAtOnce === 0) await new Promise<void>(next => clock.defer(next));
+    }
+    stale.set(name, keys);
   }
   for (let next: PageRequest | null = digests ? buckets : 'start'; next !== null; ) {
     const page: Page<Entry> = await source.page(next);

@@ -121,7 +121,12 @@ export class Follower {
     const entries = tables.size === this.#tableCount ? changes.entries : null;
     let { position } = changes;
     const copy = async (): Promise<void> => {
-      position = await copyChanges(this.#source, tables, { ...changes, entries });
+      position = await copyChanges(
+        this.#source,
+        tables,
+        { ...changes, entries },
+        this.#system.clock,
+      );
     };
     await (this.#system.asOneChange?.(copy) ?? copy());
     this.#tableCount = tables.size;

@@ -82,6 +82,7 @@ export async function importUsers(
   await users.changeAll!(changes, () => hashes.forget(slow));
   onStored(steps.map(({ audit }) => audit));
   if (answer.generated === 0) return answer;
+  if (changes.length > rowsAtOnce) await new Promise<void>(next => system.clock.defer(next));
   const passwords = changes.flatMap(({ name, password }) => (password ? [[name, password]] : []));
   return {
     ...answer,

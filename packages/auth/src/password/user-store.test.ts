@@ -1,5 +1,6 @@
 import { deepEqual, equal, rejects } from 'node:assert/strict';
 import { suite, test } from 'node:test';
+import { systemClock } from '@godwit/runtime';
 import { Gate } from '../chain/gate.ts';
 import { login } from '../testing/requests.ts';
 import { argon2Hash } from './argon2-hash.ts';
@@ -132,6 +133,15 @@ suite('UserStore', () => {
     equal(used, before);
     for (const { name } of users) await store.remove(name);
     equal(used, 0);
+  });
+
+  test('other work runs while a large import is applied', async () => {
+    const store = await opened(new MemoryTable());
+    const hash = await cheap;
+    const sizes: number[] = [];
+    store.records.watch(() => systemClock.defer(() => sizes.push(store.size)));
+    await store.putAll(Array.from({ length: 2500 }, (_, at) => ({ name: `user${at}`, hash })));
+    deepEqual([...new Set(sizes), store.size], [1000, 2000, 2500]);
   });
 
   test('a followed user stays the same object until that user changes', async () => {

@@ -59,7 +59,7 @@ interface UserRecords {
   watch(listener: (name: string) => void): void;
 }
 
-/** The users of a batch that are checked before other work gets a turn. */
+/** The users of a batch that are checked or applied before other work gets a turn. */
 const usersAtOnce = 1000;
 /** A user's record may grow by this many bytes in a full memory, so that it can always be revoked. */
 const assuredBytes = 1024;
@@ -332,6 +332,7 @@ export class UserStore implements UserList {
     const format = writes.reduce((most, [, , needed]) => Math.max(most, needed), 0);
     if (format > 0) await table.raiseFormat?.(format);
     const put = async ([name, json]: Write): Promise<void> => table.put(name, json);
+    // All puts begin in one turn, so that they become durable together.
     const results = await Promise.allSettled(writes.map(put));
     const failure = results.find(result => result.status === 'rejected');
     let stored = writes.filter((_, at) => results[at].status === 'fulfilled');
@@ -342,7 +343,9 @@ export class UserStore implements UserList {
       );
       stored = stored.filter((_, at) => undone[at].status === 'rejected');
     }
-    for (const [name, json] of stored) {
+    for (const [at, [name, json]] of stored.entries()) {
+      if (at > 0 && at % usersAtOnce === 0)
+        await new Promise<void>(next => this.#clock.defer(next));
       // A new user may have clients already, which another authenticator has let in.
       changed.push(name);
       this.#set(name, json);
