@@ -160,6 +160,27 @@ suite('dashboard', { skip: chromiumMissing }, () => {
     await page.getByText('No connection to the broker').waitFor({ state: 'detached' });
   });
 
+  test('a count that lacks a home is marked, also if it is 0', { timeout }, async () => {
+    await using visitor = await signedIn();
+    const { page } = visitor;
+    const none = { items: [], next: null, total: 0 };
+    await page.route('**/api/v1/clients?*', route =>
+      route.fulfill({ json: { ...none, missingHomes: [1] } }),
+    );
+    await page.route('**/api/v1/offline-clients?*', route =>
+      route.fulfill({ json: { ...none, isPartial: true } }),
+    );
+    await visitor.goTo('/clients');
+    await page.getByText('Incomplete, because a home has not answered').waitFor();
+    await visitor.goTo('/');
+    await page.getByText('at least 0 offline').waitFor();
+    await page.getByText(/at least 0\s*online/).waitFor();
+    await page.unrouteAll();
+    await visitor.goTo('/clients');
+    await page.getByText('north-press-1').waitFor();
+    equal(await page.getByText('Incomplete').count(), 0);
+  });
+
   test('the keyboard is enough', { timeout }, async () => {
     await using visitor = await signedIn();
     const { page } = visitor;

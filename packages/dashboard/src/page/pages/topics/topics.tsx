@@ -283,6 +283,9 @@ function onlyLeaf(path: string, { below, only }: TopicLevel, pulse: Pulse): stri
   return below === 0 || only?.topic === live ? live : undefined;
 }
 
+/** The broker stops counting the retained topics below a level at this number. */
+const countedMax = 1000;
+
 interface NowProps {
   readonly path: string;
   readonly message: TopicLevel['message'];
@@ -310,6 +313,7 @@ function Now({ path, message, total, pulse, children }: NowProps) {
       <td class="number">
         {children}
         {total > 0 && count(total)}
+        {total >= countedMax && '+'}
       </td>
       <td class={beat?.rate ? 'number minor' : 'number minor quiet'}>{rate(beat?.rate ?? 0)}/s</td>
     </>
