@@ -9,7 +9,7 @@ const manual = ['cluster.md', 'cluster-operation.md', 'cluster-recovery.md']
   .map(page => readFileSync(new URL(`../../../docs/operate/${page}`, import.meta.url), 'utf8'))
   .join('\n');
 
-const probe = new URL('./devices/memory-probe.ts', import.meta.url).href;
+const probe = new URL('./devices/node-probe.ts', import.meta.url).href;
 
 export class Fleet {
   /** The machines that belong to the cluster. */

@@ -3,8 +3,8 @@
  *
  *     npm run trials:upgrade -- REVISION | CHECKOUT [trial…]
  *
- * `rolling-restart` has log servers of its own. `machines-upgrade` needs a version with
- * `godwit cluster init`, and has as many sleeping devices as the variable `DEVICES` says.
+ * `rolling-restart` has log servers of its own. The trials `machines-…` need a version with
+ * `godwit cluster init`, and have as many sleeping devices as the variable `DEVICES` says.
  */
 import { existsSync } from 'node:fs';
 import { join, resolve } from 'node:path';
@@ -17,7 +17,9 @@ if (source === undefined)
   throw new Error('name a git revision, or a checkout after its npm install');
 const isCheckout = existsSync(join(source, 'package.json'));
 process.env.PREVIOUS_CHECKOUT = isCheckout ? resolve(source) : earlierCheckout(source);
-for (const name of names.length > 0 ? names : ['rolling-restart', 'machines-upgrade']) {
+for (const name of names.length > 0
+  ? names
+  : ['rolling-restart', 'machines-upgrade', 'machines-mixed-move']) {
   const code = await runIsolated(trialProgram, [name], text => process.stdout.write(text));
   console.log(`${code === 0 ? 'passed' : 'FAILED'}: ${name}`);
   if (code !== 0) process.exitCode = 1;

@@ -20,13 +20,28 @@ export async function printMemory(label: string, node: Service): Promise<number>
   return heap + buffers;
 }
 
+/** Describes the longest turn of any node's event loop since a wall time. */
+function longestTurn(machines: readonly Machine[], fromMs: number): string {
+  const [longest] = machines
+    // A process that still loads its code has no lease to lose.
+    .map(({ node }) => node.output.split('joining the cluster').at(-1)!)
+    .flatMap(output => [...output.matchAll(/long turn: (\d+) (\d+) (\d+)/g)])
+    .filter(turn => Number(turn[1]) >= fromMs)
+    .sort((a, b) => Number(b[2]) - Number(a[2]));
+  return longest
+    ? `longest turn ${longest[2]} ms, of which ${longest[3]} on the processor`
+    : 'no long turn';
+}
+
 /** Clients that each publish four times a second, and reconnect at once when they are cut. */
 export class Stopwatch {
   /** The time of each client's last acknowledgement. */
   readonly #servedMs = new Map<MqttClient, number>();
+  readonly #machines: readonly Machine[];
   #longestMs = 0;
 
   constructor(machines: readonly Machine[], login: IClientOptions) {
+    this.#machines = machines;
     const servers = machines.map(({ host }) => ({ host, port: 1883 }));
     for (let at = 0; at < clientCount; at += 1) {
       const session = { clientId: `stopwatch-${at}`, clean: false };
@@ -44,9 +59,12 @@ export class Stopwatch {
   async time(label: string, event: () => Promise<unknown>): Promise<void> {
     await this.#allServed();
     this.#longestMs = 0;
+    const fromMs = clock.wallMs();
     await event();
     await this.#allServed();
-    console.log(`${label}: clients waited up to ${(this.#longestMs / 1000).toFixed(1)} s`);
+    console.log(
+      `${label}: clients waited up to ${(this.#longestMs / 1000).toFixed(1)} s; ${longestTurn(this.#machines, fromMs)}`,
+    );
   }
 
   async #allServed(): Promise<void> {

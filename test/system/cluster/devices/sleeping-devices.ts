@@ -35,17 +35,22 @@ export async function storeDevices(
   folder: string,
   isOwn?: (key: string) => boolean,
 ): Promise<void> {
-  await writeFleet(machine.path('devices.jsonl'), deviceCount, 0, isOwn);
-  match(await fleet.run(machine, 'store', 'import', folder, 'devices.jsonl'), /^0 /);
-  rmSync(machine.path('devices.jsonl'));
+  const file = machine.path(`${folder}.jsonl`);
+  await writeFleet(file, deviceCount, 0, isOwn);
+  match(await fleet.run(machine, 'store', 'import', folder, file), /^0 /);
+  rmSync(file);
 }
 
 /** Replaces the data of three machines with the devices. A restore is much quicker than moving them. */
 export async function restoreDevices(fleet: Fleet): Promise<void> {
   const [first] = fleet.members;
   const map = firstShareMap(['0', '1', '2']);
+  await Promise.all(
+    map.homes.map(home =>
+      storeDevices(fleet, first, `part-${home}`, key => homeOf(map, key) === home),
+    ),
+  );
   for (const home of map.homes) {
-    await storeDevices(fleet, first, `part-${home}`, key => homeOf(map, key) === home);
     renameSync(
       first.path(`part-${home}`),
       first.path(home === '0' ? 'saved' : `saved/home-${home}`),

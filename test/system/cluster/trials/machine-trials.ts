@@ -126,7 +126,7 @@ async function replace({ fleet, load }: Running, dead: Machine, name: string): P
   await fleet.healthy();
 }
 
-async function leave({ fleet }: Running, machine: Machine): Promise<void> {
+export async function leave({ fleet }: Running, machine: Machine): Promise<void> {
   const leaving = fleet.run(machine, ...printed('cluster leave'));
   match(await within(90, `${machine.name} left`, leaving), /^0 .*has left the cluster/s);
   equal(await machine.node.exited, 0);

@@ -6,7 +6,7 @@ import { type Fleet, printed } from '../fleet.ts';
 import { launcher, type Machine } from '../machine.ts';
 import { clientOf, until } from '../site.ts';
 import type { Trials } from '../trial.ts';
-import { expectNoLoss, joined, login, type Running, trial } from './machine-trials.ts';
+import { expectNoLoss, joined, leave, login, type Running, trial } from './machine-trials.ts';
 
 const serve = ['serve', '-c', 'godwit.toml'];
 
@@ -63,6 +63,18 @@ export const operatorTrials: Trials = {
     rmSync(third.path('data'), { recursive: true });
     await fleet.enrol(third, ['cluster', 'join', await newToken(fleet, first)], joined);
     for (const machine of [second, third]) await install(running, machine, previous);
+    await expectNoLoss(running);
+  }, previous),
+
+  /** Shares move from the homes of `PREVIOUS_CHECKOUT` to a machine with this version, and back. */
+  'machines-mixed-move': trial(async running => {
+    const { fleet, notices } = running;
+    fleet.program = launcher;
+    fleet.expectedProblem = /^the version/;
+    const added = await running.join('m4');
+    await fleet.healthy();
+    await notices.send(added);
+    await leave(running, added);
     await expectNoLoss(running);
   }, previous),
 
