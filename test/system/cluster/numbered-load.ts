@@ -7,6 +7,20 @@ import { until } from './site.ts';
 const intervalMs = 10;
 const inFlightMax = 50;
 
+/** Publishes with QoS 1. MQTT.js drops its unsent messages if it is cut while it resends others. */
+export function publishSurely(
+  client: MqttClient,
+  topic: string,
+  text: string,
+  onAcknowledged: () => void,
+): void {
+  client.publish(topic, text, { qos: 1 }, error => {
+    if (!error) onAcknowledged();
+    else if (error.message !== 'Connection closed') throw error;
+    else clock.defer(() => publishSurely(client, topic, text, onAcknowledged));
+  });
+}
+
 export class NumberedLoad {
   sent = 0;
   readonly acknowledged: number[] = [];
@@ -68,10 +82,7 @@ export class NumberedLoad {
     const number = this.sent;
     if (number - this.acknowledged.length >= inFlightMax) return;
     this.sent += 1;
-    this.#publisher.publish('numbers', `${number}`, { qos: 1 }, error => {
-      if (error) throw error;
-      this.acknowledged.push(number);
-    });
+    publishSurely(this.#publisher, 'numbers', `${number}`, () => this.acknowledged.push(number));
   }
 
   #connect(name: string, received?: Set<number>): MqttClient {

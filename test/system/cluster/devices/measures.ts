@@ -2,6 +2,7 @@
 import { systemClock as clock } from '@godwit/runtime';
 import { connect, type IClientOptions, type MqttClient } from 'mqtt';
 import type { Machine, Service } from '../machine.ts';
+import { publishSurely } from '../numbered-load.ts';
 import { until } from '../site.ts';
 
 /** This many clients make it all but certain that each home has one. */
@@ -76,8 +77,7 @@ export class Stopwatch {
 
   #publish(client: MqttClient): void {
     const sentMs = clock.monotonicMs();
-    client.publish('stopwatch', '', { qos: 1 }, error => {
-      if (error) throw error;
+    publishSurely(client, 'stopwatch', '', () => {
       this.#servedMs.set(client, clock.monotonicMs());
       this.#longestMs = Math.max(this.#longestMs, clock.monotonicMs() - sentMs);
       clock.after(intervalMs, () => this.#publish(client));
