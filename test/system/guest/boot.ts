@@ -20,6 +20,8 @@ const packages = `linux-image-cloud-amd64 zstd systemd-sysv udev dbus openssh-se
 // Importing this file fills the cache, which must happen before the trial leaves the network.
 debianProgram('qemu-system-x86_64', 'qemu-system-x86');
 debianProgram('ssh', 'openssh-client');
+debianProgram('curl');
+debianProgram('mosquitto_pub', 'mosquitto-clients');
 debianProgram('mke2fs', 'e2fsprogs');
 debianRoot('openssl');
 natsProgram();
@@ -45,7 +47,7 @@ export async function bootGuest(fixture: Fixture, built: string): Promise<string
   );
   // With `icount`, the guest's clock counts instructions. The guest thus sees a slow but steady
   // processor, and a busy host does not make its probes and leases time out.
-  const qemu = `exec qemu-system-x86_64 -accel tcg -icount shift=1 -cpu Nehalem -m 4G -nodefaults -display none \
+  const qemu = `exec qemu-system-x86_64 -accel tcg -icount shift=0 -cpu Nehalem -m 4G -nodefaults -display none \
     -serial file:console.log -pidfile qemu.pid -nic tap,ifname=guest,script=no,model=virtio-net-pci \
     -kernel "$0/vmlinuz" -initrd "$0/initrd.img" ${drives.join(' ')} \
     -append 'root=/dev/vda rw console=ttyS0 quiet net.ifnames=0 mitigations=off norandmaps apparmor=0 \

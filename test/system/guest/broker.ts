@@ -57,14 +57,15 @@ await runSteps(
     'the pod is deleted': () => ledger.during(() => replacePod('kubectl delete pod godwit-0')),
     async 'the broker refuses messages before the kernel kills it'() {
       equal(Number(await desk.run(`${inPod} cat /sys/fs/cgroup/memory.max`)), 256 * 1024 ** 2);
-      await ledger.fill({ retain: true });
+      await ledger.fillMemory();
       await rolledOut('godwit');
       return desk.run(`${inPod} grep VmHWM /proc/1/status`);
     },
     'a start of three minutes is not cut short, and gets no clients': startSlowly,
     async 'with a full volume, the subscriber still gets every acknowledged message'() {
       await rejects(desk.run(`${inPod} fallocate -l 9G /var/lib/godwit/ballast`), /No space/);
-      await ledger.fill({ retain: false });
+      const admin = await get('service/godwit-admin', '.spec.clusterIP');
+      await ledger.fillDisk(desk.until(`curl -s ${admin}:9090/readyz | grep 'storage is full'`));
       await desk.until('kubectl wait pod/godwit-0 --for condition=Ready=false');
       return ledger.check();
     },

@@ -31,7 +31,7 @@ await runSteps(
     },
     async 'with --memory, the broker refuses messages before the kernel kills it'() {
       await desk.run(startSmall);
-      await ledger.fill({ retain: true });
+      await ledger.fillMemory();
     },
     async 'with --init, a reload reaches the broker'() {
       await desk.run(printed('kill -HUP'));

@@ -37,15 +37,18 @@ export class Ledger {
     await until(() => devices.every(device => device.disconnecting), patienceMs);
   }
 
-  /** Publishes large messages until the broker refuses one. Retained messages fill its memory. */
-  async fill({ retain }: { retain: boolean }): Promise<void> {
+  /** Publishes large retained messages until the broker refuses one for lack of memory. */
+  async fillMemory(): Promise<void> {
     const camera = await this.#connect('camera');
-    try {
-      for (;;) await this.#publish(camera, 256 * 1024, retain);
-    } catch (error) {
-      match(String(error), /Quota exceeded/);
-    }
+    await this.#flood(camera, { retain: true });
     await camera.endAsync();
+  }
+
+  /** Publishes large messages until `full` resolves. The message that fills a disk may get no answer. */
+  async fillDisk(full: Promise<void>): Promise<void> {
+    const camera = await this.#connect('camera');
+    await Promise.race([full, this.#flood(camera, { retain: false }).then(() => full)]);
+    await camera.endAsync(true);
   }
 
   /** Reads the offline session, and empties the ledger. */
@@ -57,6 +60,14 @@ export class Ledger {
     await eventually(() => deepEqual([...missing], []), patienceMs / 4);
     await reader.endAsync();
     return { delivered };
+  }
+
+  async #flood(client: MqttClient, { retain }: { retain: boolean }): Promise<void> {
+    try {
+      for (;;) await this.#publish(client, 256 * 1024, retain);
+    } catch (error) {
+      match(String(error), /Quota exceeded/);
+    }
   }
 
   async #publish(client: MqttClient, bytes: number, retain = false): Promise<void> {

@@ -17,7 +17,7 @@ await runSteps(
         printf '[Service]\\nTimeoutStartSec=60\\nMemoryMax=256M\\n' > godwit.service.d/small.conf
         echo secret | godwit setup --service --reach lan --tls none --user ada`);
       await ledger.open();
-      await ledger.fill({ retain: true });
+      await ledger.fillMemory();
     },
     async 'a start that takes twice TimeoutStartSec is not cut short, and gets no clients'() {
       // `dd` drops the data from the kernel's cache, where the program stays.
