@@ -1,5 +1,5 @@
 /** Kills, restarts and growth of a cluster that holds many devices, with their times and memory. */
-import { equal, match, ok } from 'node:assert/strict';
+import { deepEqual, equal, match, ok } from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import { systemClock as clock } from '@godwit/runtime';
 import { printMemory, Stopwatch } from '../devices/measures.ts';
@@ -92,16 +92,18 @@ function deviceTrial(...steps: Step[]): Trials[string] {
     const { members } = running.fleet;
     await balanced(running.fleet);
     await printAll('three machines', members);
+    const lostLeases = (): string[] =>
+      members.flatMap(({ node }) => node.output.match(/.*no longer the home.*/g) ?? []);
+    const endedByRestore = lostLeases();
     const stopwatch = new Stopwatch(members, login);
     for (const step of steps) await step(running, stopwatch);
     await expectNoLoss(running);
-    const lost = members.flatMap(({ node }) => node.output.match(/.*no longer the home.*/g) ?? []);
-    equal(lost.join('\n'), '', 'a healthy home has lost its lease');
+    deepEqual(lostLeases(), endedByRestore, 'a healthy home has lost its lease');
   });
 }
 
 export const deviceTrials: Trials = {
-  devices: deviceTrial(bulkWork, kills, restarts, growth),
+  devices: deviceTrial(kills, restarts, bulkWork, growth),
   /** The same devices on a single broker, for comparison. */
   async 'devices-alone'(site) {
     const fleet = new Fleet(site);
@@ -117,7 +119,7 @@ export const deviceTrials: Trials = {
     await new Notices().send(machine);
     await printMemory('a single broker', machine.node);
   },
-  'devices-kills': deviceTrial(bulkWork, kills),
+  'devices-kills': deviceTrial(kills, bulkWork),
   'devices-restarts': deviceTrial(restarts),
   'devices-growth': deviceTrial(growth),
 };
