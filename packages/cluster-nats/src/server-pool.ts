@@ -3,6 +3,7 @@
  * a lease never waits behind data.
  */
 import { type Clock, sleep } from '@godwit/runtime';
+import { dial } from '@godwit/runtime/dial';
 import type { ServerState } from '@godwit/storage-local/replicated';
 import { connect, type NatsConnection } from '@nats-io/transport-node';
 import { transferMsMax } from './while-progressing.ts';
@@ -178,7 +179,7 @@ export class ServerPool {
       keyFile: tls.key,
       host: hostname.replace(/^\[|\]$/g, ''),
     };
-    return connect({
+    return dial(connect, {
       ...login,
       servers: host,
       tls: secure,

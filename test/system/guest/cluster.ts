@@ -1,4 +1,5 @@
 /** The chart's cluster mode in three real pods, by the manual's page on clusters. */
+import { doesNotMatch } from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import { manualBlock } from '../../support/platforms/host.ts';
 import { Ledger } from './ledger.ts';
@@ -18,6 +19,8 @@ async function change(command: string): Promise<void> {
 
 async function losesNothing(command: string): Promise<object> {
   await ledger.during(() => change(command));
+  // containerd logs this line when a pod has not stopped within its grace period.
+  doesNotMatch(await desk.run('guest journalctl --unit containerd'), /Kill container/);
   return ledger.check();
 }
 

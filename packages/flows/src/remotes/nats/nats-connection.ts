@@ -1,6 +1,7 @@
 /** One connection to NATS with JetStream, and the classification of its errors. */
 
 import { sleep } from '@godwit/runtime';
+import { dial } from '@godwit/runtime/dial';
 import { type JetStreamManager, jetstreamManager } from '@nats-io/jetstream';
 import { type ConnectionOptions, connect, type NatsConnection } from '@nats-io/transport-node';
 import { addressOf, connectInTurn, flowId, hasTlsFiles } from '../connecting.ts';
@@ -24,7 +25,7 @@ export function connectNats(remote: RemoteConfig, flow: FlowContext): Promise<Je
     const { host, port } = addressOf(url, 4222);
     const needsTls = url.searchParams.get('tls') === 'true' || hasTlsFiles(remote);
     const tls = { ...remote.tls, host };
-    const client = await connect({
+    const client = await dial(connect, {
       servers: `${url.hostname}:${port}`,
       name: flowId(flow),
       reconnect: false,
