@@ -161,6 +161,24 @@ test('a failed job returns to its own idle worker while the other worker is busy
   assert.deepEqual([runs, shop.info.counts.done], [2, 1]);
 });
 
+for (const [queue, busy, failures] of [
+  [{}, 1, 4],
+  [{}, 3, 2],
+  [{ attemptsMax: 2 }, 1, 1],
+] as const) {
+  test(`attempt ${failures + 1} waits a minute at most for ${busy} busy workers`, async () => {
+    const shop = await Workshop.start(queue);
+    for (const _ of numbers(busy)) await shop.hire({ concurrency: 1 }, () => 600);
+    let runs = 0;
+    await shop.hire({ concurrency: 1 }, () => (++runs <= failures ? 'refuses' : 0));
+    shop.add(numbers(busy + 1));
+    await shop.work(55);
+    assert.equal(runs, failures);
+    await shop.work(30);
+    assert.equal(shop.info.counts.done, 1);
+  });
+}
+
 test('a worker that fails every job gets few of them, while the others keep their pace', async () => {
   const shop = await Workshop.start({ attemptsMax: 1 });
   await shop.hire({ concurrency: 4 }, () => 1);

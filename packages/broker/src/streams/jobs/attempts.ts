@@ -122,7 +122,7 @@ export class Attempts {
   }
 
   resume(job: OpenJob): void {
-    this.#enter(job, { is: 'ready' });
+    this.#enter(job, { is: 'ready', sinceMs: this.#host.clock.monotonicMs() });
     this.#host.onReady(job);
   }
 

@@ -5,18 +5,22 @@ import type { Worker } from './worker.ts';
 
 /** A job saves one attempt for each worker that it prefers, up to this many. */
 const savedAttemptsMax = 3;
+/** A saved attempt waits this long for a preferred worker. */
+const savedMsMax = 60_000;
 
 /**
  * The workers that may get a job which has run before: those at which it has not failed, or else the
  * one at which it failed longest ago. Stalled workers come last. While those workers are busy, any
- * sound worker may have the job, as long as that leaves attempts for them.
+ * sound worker may have the job, if that leaves attempts for them or the job has waited for long.
+ * @param nowMs the monotonic time
  */
 export function workersForRetry(
   job: OpenJob<Worker>,
   workers: Iterable<Worker>,
   settings: QueueSettings,
+  nowMs: number,
 ): Iterable<Worker> {
-  const { failedAt, withheld } = job;
+  const { failedAt, withheld, state } = job;
   const able = [...workers].filter(one => one.takesJobs && !withheld?.from.has(one));
   if (able.length === 0) return workers;
   const rankOf = (one: Worker): number =>
@@ -24,8 +28,10 @@ export function workersForRetry(
   const best = rankOf(lowest(able, rankOf)!);
   const preferred = able.filter(one => rankOf(one) === best);
   const hasRoom = (one: Worker): boolean => one.hasRoomFor(job, settings, true);
-  const saved = Math.min(preferred.length, savedAttemptsMax);
-  if (preferred.some(hasRoom) || job.attempts + saved >= settings.attemptsMax) return preferred;
+  const isSaved =
+    job.attempts + Math.min(preferred.length, savedAttemptsMax) >= settings.attemptsMax;
+  const isOverdue = state.is === 'ready' && nowMs - (state.sinceMs ?? nowMs) >= savedMsMax;
+  if (preferred.some(hasRoom) || (isSaved && !isOverdue)) return preferred;
   const idle = able.filter(one => !one.isDoubtful && hasRoom(one));
   return idle.length > 0 ? idle : preferred;
 }

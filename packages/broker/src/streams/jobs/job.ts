@@ -4,8 +4,8 @@ import type { QueueSettings } from '../stream-options.ts';
 import { policyOf } from './retry-policy.ts';
 
 export type JobState<Worker> =
-  /** The job waits for a worker. */
-  | { readonly is: 'ready' }
+  /** The job waits for a worker. A job that has run before has waited since the monotonic `sinceMs`. */
+  | { readonly is: 'ready'; readonly sinceMs?: number }
   /** A worker has the job. `timer` is null until the work begins, at `begunAtMs` in monotonic time. */
   | {
       readonly is: 'sent';

@@ -309,7 +309,8 @@ export class WorkQueue implements ReaderOwner {
     let reserved: Worker | null = null;
     for (let at = 0; at < Math.min(retries.length, passedRetriesMax) && this.#isDispatching; ) {
       const job = retries[at];
-      const workers = workersForRetry(job, this.#parts.workers(), this.#settings);
+      const nowMs = this.#parts.clock.monotonicMs();
+      const workers = workersForRetry(job, this.#parts.workers(), this.#settings, nowMs);
       if (this.#place(job, workers, reserved)) retries.splice(at, 1);
       else {
         if (runsAlone(job, this.#settings)) reserved ??= soonestIdle(workers);
