@@ -36,7 +36,7 @@ const groups: Readonly<Record<string, readonly CtlCommand[]>> = {
 
 export function ctlCommand(): CliCommand {
   const parser = new Command('godwit ctl')
-    .description('Looks into a running server, and acts on it.')
+    .description('Shows and changes the state of a running server.')
     .helpOption('--help', 'show this')
     // Each command's own help has its arguments. Without them, this list fits 80 columns.
     .configureHelp({ subcommandTerm: command => [command.name(), ...command.aliases()].join('|') })
@@ -51,7 +51,7 @@ export function ctlCommand(): CliCommand {
     .action(values => choose(() => logIn(values)));
   parser
     .command('logout')
-    .description('forgets them')
+    .description('forgets the remembered address and login')
     .action(() => choose(logOut));
   for (const [heading, commands] of Object.entries(groups)) {
     parser.commandsGroup(heading);

@@ -54,7 +54,12 @@ export function storeCommand(): CliCommand {
       .argument('<folder>', 'the data directory');
   const json = ['--json', 'print JSON'] as const;
   action('inspect', 'Summarizes the stored data.')
-    .option('--top <count>', 'sessions shown, longest queues first', integer(0, queuesMax), 10)
+    .option(
+      '--top <count>',
+      'longest queues shown, of sessions and of the others each',
+      integer(0, queuesMax),
+      10,
+    )
     .option(...json)
     .action((folder, values) => {
       run = () => inspect(folder, values);

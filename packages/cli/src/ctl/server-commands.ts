@@ -103,13 +103,13 @@ export const serverCommands: readonly CtlCommand[] = [
   },
   listing({
     usage: 'limits',
-    summary: 'bounds, how much of each is used, and how often it was hit',
+    summary: 'the limits, how much of each is used, and how often it was hit',
     path: '/limits',
     columns: ['key', 'value', 'used', 'hits'],
   }),
   {
     usage: 'limit <name=value...>',
-    summary: 'changes bounds, as inflightMax=20, until the configuration is read again',
+    summary: 'changes limits, such as inflightMax=20, until the configuration is read again',
     async run(api, given) {
       const [texts] = given as unknown as [readonly string[]];
       const changes = Object.entries(assignments(texts, expected));

@@ -61,7 +61,7 @@ export interface StoreReport {
   };
   /** How many of the retained messages the broker wrote itself, for presence. */
   readonly presenceMessages?: number;
-  /** Sessions, streams, work queues and flows, with the most messages in the accept log first. */
+  /** Sessions, and after them streams, work queues and flows. Each part begins with its longest queue. */
   readonly queues: readonly QueueReport[];
   readonly files: Pick<DataReport, 'accepts' | 'state'>;
 }
@@ -116,8 +116,8 @@ export async function inspectStore(path: string, queuesMax: number): Promise<Sto
   const longest = total.queues.toSorted((a, b) => b.waiting + b.inFlight - a.waiting - a.inFlight);
   // Streams must not push the longest queues of clients out of the report.
   const kinds = Map.groupBy(longest, ({ clientId }) => readers.has(clientId));
-  const shown = new Set([...kinds.values()].flatMap(queues => queues.slice(0, queuesMax)));
-  return { ...total, counts, queues: longest.filter(queue => shown.has(queue)) };
+  const queues = [false, true].flatMap(isReader => kinds.get(isReader)?.slice(0, queuesMax) ?? []);
+  return { ...total, counts, queues };
 }
 
 /** Counts streams, work queues and flows by name, because several homes may hold parts of one. */
