@@ -56,7 +56,7 @@ export function storeCommand(): CliCommand {
   action('inspect', 'Summarizes the stored data.')
     .option(
       '--top <count>',
-      'longest queues shown, of sessions and of the others each',
+      'sessions shown, and as many streams, work queues and flows',
       integer(0, queuesMax),
       10,
     )
