@@ -198,8 +198,6 @@ export class Journal {
     }
     this.#batchSinceMs = null;
     if (isWritten && this.#error === null) this.#finish();
-    // A caller that waits on a promise may write once more, and a stop must include that write.
-    await Promise.resolve();
     // A batch that follows another leaves other work a turn first.
     if (this.#error === null && this.#lanes.some(lane => lane.waiting))
       return this.#clock.defer(this.#begin);

@@ -127,7 +127,10 @@ export class LocalEngine implements Engine {
         this.#report();
       },
       onFailure: onError,
-      onIdle: () => this.#stopIfDone(),
+      onIdle: () => {
+        // A caller that waits on a promise may write once more, and the stop must include that write.
+        if (this.#stopping !== null) queueMicrotask(() => this.#stopIfDone());
+      },
     };
     const journal = new Journal(clock, stats, events, syncIntervalMs);
     this.#journal = journal;
