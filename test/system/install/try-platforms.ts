@@ -41,7 +41,12 @@ test('the Debian package for arm64, with its native sockets', async t => {
   const lib = 'usr/lib/godwit';
   const qemu = ['qemu-aarch64', '-cpu', 'cortex-a72', '-L', '/usr/aarch64-linux-gnu'] as const;
   // With these options the launcher does not start Node anew, which would need binfmt_misc.
-  const node = [...qemu, `${lib}/node`, '--max-semi-space-size=4', '--initial-old-space-size=64'];
+  const heap = [
+    '--max-semi-space-size=4',
+    '--initial-old-space-size=64',
+    '--max-old-space-size=2048',
+  ];
+  const node = [...qemu, `${lib}/node`, ...heap];
   const godwit = [...node, `${lib}/node_modules/godwit/bin/godwit.js`];
   const output = await shell.run(
     'env',
