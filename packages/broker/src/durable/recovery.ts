@@ -167,7 +167,8 @@ export class Recovery {
   /** Starts expiry timers, publishes due wills and continues interrupted retained feeds. */
   async resume(): Promise<void> {
     for (const { session } of this.#withExpiringMessages) {
-      if (session.queue.length > 0) session.expectExpiry(1);
+      // Readers and other homes count their own messages, so nothing else may drop one.
+      if (session.queue.length > 0 && !session.owner?.startsWith('\0')) session.expectExpiry(1);
     }
     const expired = this.#startExpiries();
     for (const [index, { session, isOver }] of expired.entries()) {

@@ -128,6 +128,33 @@ test('time in a stalled link counts against Message Expiry', async () => {
   assert.deepEqual(await textsAt(subscriber), ['9']);
 });
 
+test('a queue for another home empties although its message has expired after a restart', async () => {
+  // The hash of a peer's name decides which home would take its record for an offline session.
+  const names = ['a', 'b', 'c'];
+  for (const from of names) {
+    const world = await meshWorld(names);
+    for (const home of names) await subscribe(await world.lasting(world.keyOn(home, 'sub')), 't');
+    const publisher = await world.connected(world.keyOn(from, 'pub'));
+    const others = names.filter(home => home !== from);
+    for (const home of others) world.crash(home);
+    await published(publisher, 't', 'x', { properties: { messageExpiryInterval: 2 } });
+    world.crash(from);
+    const started = world.start(from);
+    await world.clock.advance(15_000);
+    await Promise.all([
+      started,
+      ...others.map(home => world.start(home)),
+      world.clock.advance(15_000),
+    ]);
+    const { peers } = world.brokers.get(from)!.mesh!.status();
+    assert.deepEqual(
+      peers.map(peer => peer.queuedMessages),
+      [0, 0],
+      from,
+    );
+  }
+});
+
 test('SUBACK waits for the lease of a silent home, which then keeps every message', async () => {
   const { world, publisher, subscriber } = await pair();
   await world.clock.advance(1000);
