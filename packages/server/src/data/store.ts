@@ -61,7 +61,7 @@ export interface StoreReport {
   };
   /** How many of the retained messages the broker wrote itself, for presence. */
   readonly presenceMessages?: number;
-  /** Sessions, and after them streams, work queues and flows. Each part begins with its longest queue. */
+  /** The longest queues of sessions, followed by the longest of streams, work queues and flows. */
   readonly queues: readonly QueueReport[];
   readonly files: Pick<DataReport, 'accepts' | 'state'>;
 }

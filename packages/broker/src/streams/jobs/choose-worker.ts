@@ -5,7 +5,7 @@ import type { Worker } from './worker.ts';
 
 /** A job saves one attempt for each worker that it prefers, up to this many. */
 const savedAttemptsMax = 3;
-/** A saved attempt waits this long for a preferred worker. */
+/** Each of a job's last attempts waits this long for a busy worker before an idle one may have it. */
 const savedMsMax = 60_000;
 
 /**

@@ -4,7 +4,7 @@ import type { QueueSettings } from '../stream-options.ts';
 import { policyOf } from './retry-policy.ts';
 
 export type JobState<Worker> =
-  /** The job waits for a worker. A job that has run before has waited since the monotonic `sinceMs`. */
+  /** The job waits for a worker. For a retry, `sinceMs` is the monotonic time at which the wait began. */
   | { readonly is: 'ready'; readonly sinceMs?: number }
   /** A worker has the job. `timer` is null until the work begins, at `begunAtMs` in monotonic time. */
   | {
