@@ -243,10 +243,13 @@ export class Inspector {
     const search = homes?.isAlone === false ? homes.searchRetained(topic, () => {}) : null;
     if (search === null) return this.retainedMessage(topic);
     try {
-      await search.prefetch();
-      const { value } = search.next();
-      if (typeof value === 'string') throw new Error(`the home of ${topic} does not answer`);
-      return value ? retainedInfo(value, clock) : undefined;
+      for (;;) {
+        await search.prefetch();
+        const { done, value } = search.next();
+        if (done) return undefined;
+        if (typeof value === 'string') throw new Error(`the home of ${topic} does not answer`);
+        if (value !== null) return retainedInfo(value, clock);
+      }
     } finally {
       search.return();
     }

@@ -77,7 +77,7 @@ export class MeshHome implements Mesh {
     const openCopies = new OpenCopies(table, requests, keptCopies);
     const forwarder: Forwarder = new Forwarder(table);
     const peerDelivery: PeerDelivery = new PeerDelivery(table, local, forwarder, openCopies, {
-      onLive: message => searches.onLive(message),
+      onLive: (message, from, ageMs) => searches.onLive(message, from, ageMs),
       onKept: handlers.onKept,
     });
     this.self = options.self;

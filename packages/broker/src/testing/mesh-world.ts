@@ -103,14 +103,13 @@ export class MeshWorld {
     this.#cut(homes => homes.length === 2 && homes.includes(home));
   }
 
-  /** Stops all bytes between homes without closing a stream. */
-  silence(): void {
-    for (const { homes, ends } of this.#streams)
-      if (homes.length === 2) for (const end of ends) end.pause();
+  /** Stops all bytes between two homes, or between all homes, without closing a stream. */
+  silence(...between: string[]): void {
+    for (const end of this.#linkEnds(between)) end.pause();
   }
 
-  endSilence(): void {
-    for (const { ends } of this.#streams) for (const end of ends) end.resume();
+  endSilence(...between: string[]): void {
+    for (const end of this.#linkEnds(between)) end.resume();
   }
 
   /** Ends all splits, starts the missing homes, and waits until all are linked and balanced. */
@@ -165,6 +164,12 @@ export class MeshWorld {
       properties: { sessionExpiryInterval: 3600 },
       ...connect,
     });
+  }
+
+  #linkEnds(between: readonly string[]): ByteStream[] {
+    return [...this.#streams]
+      .filter(({ homes }) => homes.length === 2 && between.every(home => homes.includes(home)))
+      .flatMap(({ ends }) => ends);
   }
 
   #pair(homes: string[]): readonly ByteStream[] {

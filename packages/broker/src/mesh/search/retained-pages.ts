@@ -78,6 +78,14 @@ export class RetainedPages {
     return { cursor: next, messages: entries.map(entry => viewOf(entry, leadMs).message) };
   }
 
+  /** The retained message of one topic, if the first page from its home has it. */
+  async fetchTopic(topic: string): Promise<Message | undefined> {
+    const home = homeOf(this.#table.map, topic);
+    const { messages, cursor } = await this.fetch(home, { filter: topic, isOwnPresence: false }, 0);
+    this.abandon(home, cursor);
+    return messages[0];
+  }
+
   /** Ends a search before its last page. */
   abandon(home: string, cursor: number): void {
     if (cursor === 0) return;

@@ -1,6 +1,7 @@
 /**
  * Collects the retained messages for a new subscription from all homes. A page may be older than a
- * message that the subscriber has got meanwhile, so such live messages override the pages.
+ * message that the subscriber has got meanwhile, so such live messages override the pages. A live
+ * message that was delayed between homes may be the older one, so its topic is fetched again.
  */
 import { FilterTree } from '@godwit/protocol';
 import { smallBytes } from '../../load/memory-budget.ts';
@@ -68,11 +69,15 @@ export class RetainedSearches {
     return message.copy();
   }
 
-  /** Notes a message with the RETAIN flag that this home's subscribers get. */
-  onLive(message: Message): void {
+  /**
+   * Notes a message with the RETAIN flag that this home's subscribers get.
+   * @param from the home that accepted the message `ageMs` ago
+   */
+  onLive(message: Message, from: string = this.table.settings.self, ageMs: number = 0): void {
     const found: Set<Search>[] = [];
     this.#open.match(message.topic, found);
-    for (const searches of found) for (const search of searches) search.onLive(message);
+    for (const searches of found)
+      for (const search of searches) search.onLive(message, from, ageMs);
   }
 }
 
@@ -85,6 +90,12 @@ function isSame(a: Message, b: Message): boolean {
     Math.abs(a.expiresAtMs - b.expiresAtMs) <= driftMsMax &&
     Buffer.compare(contentOf(a), contentOf(b)) === 0
   );
+}
+
+function hasSamePayload(a: Message, b: Message): boolean {
+  const payloadOf = ({ bytes, payloadStart, payloadEnd }: Message): Uint8Array =>
+    bytes.subarray(payloadStart, payloadEnd);
+  return Buffer.compare(payloadOf(a), payloadOf(b)) === 0;
 }
 
 /** One home that has not sent its last page. */
@@ -108,6 +119,9 @@ class Search implements RemoteWalk {
   #fetches = 0;
   /** By topic: a live message to send in place of the fetched one, or null to send none. */
   readonly #overrides = new Map<string, Message | null>();
+  /** By topic: the home that sent an override which was accepted before this search began. */
+  #lateSenders: Map<string, string> | undefined;
+  readonly #openedAtMs: number;
   #rememberedBytes = 0;
   #last: Message | null = null;
   #isWatching = false;
@@ -117,6 +131,7 @@ class Search implements RemoteWalk {
     this.#all = all;
     this.#wanted = wanted;
     this.#onProgress = onProgress;
+    this.#openedAtMs = all.table.context.clock.monotonicMs();
     void all.barriers.messagesArrived().then(() => {
       this.#sources = new Map();
       this.#wake();
@@ -143,6 +158,12 @@ class Search implements RemoteWalk {
     const override = this.#overrides.get(topic);
     // A copy, because a queued message must not keep its whole page alive.
     const own = size > smallBytes ? this.#large.shift()! : fetched.copy();
+    const lateSender = this.#lateSenders?.get(topic);
+    this.#lateSenders?.delete(topic);
+    if (override && lateSender !== undefined && !hasSamePayload(override, own)) {
+      void this.#fetchAgain(override, lateSender);
+      return { done: false, value: null };
+    }
     this.#last = override === undefined ? own : override;
     // The search may have to start again, and must not send the topic twice then.
     if (override !== undefined || this.#reserve(topicBytes + topic.length, 0.5))
@@ -175,13 +196,17 @@ class Search implements RemoteWalk {
     this.#all.close(this.#wanted.filter, this);
   }
 
-  onLive(message: Message): void {
+  onLive(message: Message, from: string, ageMs: number): void {
     const { topic, size } = message;
     if (this.#last?.topic === topic) this.#last = message.kept();
     const known = this.#overrides.get(topic);
     if (known === null || (!known && !this.#reserve(topicBytes + topic.length, 1))) return;
     const fits = this.#reserve(known ? size - known.size : size + 3 * topicBytes, 0.5);
     this.#overrides.set(topic, fits ? message.kept() : null);
+    if (fits && ageMs > this.#all.table.context.clock.monotonicMs() - this.#openedAtMs) {
+      this.#lateSenders ??= new Map();
+      this.#lateSenders.set(topic, from);
+    } else this.#lateSenders?.delete(topic);
   }
 
   /** Takes memory from `fraction` of the bounds. The rest is for keeping stale values out. */
@@ -234,14 +259,33 @@ class Search implements RemoteWalk {
     if (sources.get(home) !== source) pages.abandon(home, source.cursor);
     else if (page !== null) {
       if (page.cursor === 0) sources.delete(home);
-      for (const found of page.messages) {
-        const message = found.size > smallBytes ? this.#all.shared(found) : found;
-        if (message !== found) this.#large.push(message);
-        this.#fetched.push(message);
-        this.#fetchedBytes += message.size;
-      }
+      for (const found of page.messages) this.#add(found);
     }
     this.#wake();
+  }
+
+  /** Fetches a topic once its home has the late message. Without an answer, that message is sent. */
+  async #fetchAgain(late: Message, sender: string): Promise<void> {
+    const { barriers, pages } = this.#all;
+    const { topic } = late;
+    this.#fetches += 1;
+    const current = await barriers
+      .retainedArrived(sender, topic)
+      .then(() => pages.fetchTopic(topic))
+      .catch(() => undefined);
+    this.#fetches -= 1;
+    if (this.#isClosed) return;
+    if (current && this.#overrides.get(topic) === late) this.#overrides.delete(topic);
+    this.#add(current ?? late);
+    this.#wake();
+  }
+
+  #add(found: Message): void {
+    const isLarge = found.size > smallBytes;
+    const message = isLarge ? this.#all.shared(found) : found;
+    if (isLarge) this.#large.push(message);
+    this.#fetched.push(message);
+    this.#fetchedBytes += message.size;
   }
 
   /** Tries the remaining homes again at the next change, which comes with each tick at the latest. */

@@ -3,6 +3,7 @@
 import type { Peer } from '../peers/peer.ts';
 import type { PeerTable } from '../peers/peer-table.ts';
 import { noBytes, type Requests } from '../peers/requests.ts';
+import { readParcel, writeParcel } from '../wire/frames.ts';
 import type { LocalInterest } from './local-interest.ts';
 
 /** A peer's lease is taken to last this much longer, in case its clock runs slower. */
@@ -29,6 +30,10 @@ export class Barriers {
         .then(() => noBytes),
     );
     requests.serve('$flush', () => this.#flushQueues().then(() => noBytes));
+    requests.serve('$flush-topic', async body => {
+      await table.retainingPeer(readParcel<string>(body)[0])?.queue.drained();
+      return noBytes;
+    });
   }
 
   start(): void {
@@ -60,6 +65,15 @@ export class Barriers {
     );
     return Promise.allSettled([...asked, this.#flushQueues(), this.catchingUp]);
   });
+
+  /**
+   * Resolves when the topic's home has the messages that `sender` has queued for it so far. Rejects
+   * after a short time, or if the sender runs version 0.3.0.
+   */
+  retainedArrived(sender: string, topic: string): Promise<unknown> {
+    const timeoutMs = this.#table.settings.leaseMs / 6;
+    return this.#requests.ask(sender, '$flush-topic', writeParcel(topic), timeoutMs);
+  }
 
   #oncePerTurn(round: () => Promise<unknown>): () => Promise<unknown> {
     let next: Promise<unknown> | null = null;

@@ -29,8 +29,8 @@ import type { Forwarder } from './forwarder.ts';
 import type { LocalInterest } from './local-interest.ts';
 
 export interface ArrivalHandlers {
-  /** Subscribers get a message with the RETAIN flag. */
-  onLive(message: Message): void;
+  /** Subscribers get a message with the RETAIN flag, which the home `from` accepted `ageMs` ago. */
+  onLive(message: Message, from: string, ageMs: number): void;
   /** A message has become the retained message of this topic. */
   onKept(topic: string): void;
 }
@@ -221,6 +221,7 @@ export class PeerDelivery {
     durability?.acceptor.begin(message);
     // An expiry of 0 reaches connected subscribers on one broker, so a short hop does not count.
     if (ageMs < 1000 || !message.isExpiredInQueue(clock.wallMs())) {
+      if (envelope.plain && message.retain) this.#handlers.onLive(message, from.name, ageMs);
       if (envelope.plain) this.#offerPlain(message, route);
       if (envelope !== plainOnly) this.#offerGroups(from, message, route, envelope);
     } else if (envelope.except === undefined) metrics.messagesDroppedExpired += 1;
@@ -255,7 +256,6 @@ export class PeerDelivery {
   /** No Local needs no check: a publisher's session is on the home that it publishes to. */
   #offerPlain(message: Message, { subscriptions }: Route): void {
     const { queueGate } = this.#context;
-    if (message.retain) this.#handlers.onLive(message);
     queueGate.isForced = true;
     for (const subscription of subscriptions) {
       const { receiver, qos } = subscription;

@@ -1,0 +1,83 @@
+/** A search ends on a topic's retained value, although an older message arrives meanwhile. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { PacketType } from '@godwit/protocol';
+import { published, textsAt } from '../../testing/mesh-clients.ts';
+import { type MeshWorld, meshWorld } from '../../testing/mesh-world.ts';
+import { publishOf, subscribe } from '../../testing/test-broker.ts';
+
+/** Begins a search on home b. The returned function gives the last value that the search found. */
+type Searcher = (world: MeshWorld, topic: string) => Promise<() => Promise<unknown>>;
+
+async function subscription(world: MeshWorld, filter: string) {
+  const client = await world.connected(world.keyOn('b', 'new'));
+  const subscriptions = [
+    { filter, qos: 1, noLocal: false, retainAsPublished: false, retainHandling: 0 } as const,
+  ];
+  client.send({ type: PacketType.subscribe, packetId: 1, subscriptions });
+  return async () => (await textsAt(client)).at(-1);
+}
+
+const searchers: Record<string, Searcher> = {
+  'a subscription to the topic': subscription,
+  'a subscription with a wildcard': world => subscription(world, 'r/#'),
+  async findRetained(world, topic) {
+    const found = world.brokers.get('b')!.inspector.findRetained(topic);
+    return async () => Buffer.from((await found)!.payload).toString();
+  },
+  async eachRetained(world) {
+    const texts: string[] = [];
+    const visited = world.brokers
+      .get('b')!
+      .inspector.eachRetained(
+        'r/#',
+        async ({ payload }) => texts.push(Buffer.from(payload).toString()),
+        new AbortController().signal,
+      );
+    return () => visited.then(() => texts.join());
+  },
+};
+
+/** Home c retains a topic, home b has a subscriber for it, and the link from a to b stalls. */
+async function stalled() {
+  const world = await meshWorld(['a', 'b', 'c']);
+  const topic = world.keyOn('c', 'r/');
+  await subscribe(await world.connected(world.keyOn('b', 'sub')), 'r/#');
+  const onA = await world.connected(world.keyOn('a', 'pub'));
+  const onC = await world.connected(world.keyOn('c', 'pub'));
+  world.silence('a', 'b');
+  return { world, topic, onA, onC };
+}
+
+for (const [name, search] of Object.entries(searchers)) {
+  for (const [kind, text] of Object.entries({ value: 'old', removal: '' })) {
+    test(`${name} finds the newer value when an older ${kind} arrives late`, async () => {
+      const { world, topic, onA, onC } = await stalled();
+      await published(onA, topic, text, { retain: true });
+      await published(onC, topic, 'new', { retain: true });
+      await world.clock.advance(300);
+      const lastValue = await search(world, topic);
+      await world.clock.advance(100);
+      world.endSilence();
+      await world.clock.advance(1000);
+      assert.equal(await lastValue(), 'new');
+    });
+  }
+
+  for (const stalledMs of [550, 2500]) {
+    test(`${name} finds a late value that needs ${stalledMs} ms more to its home`, async () => {
+      const { world, topic, onA, onC } = await stalled();
+      await published(onC, topic, 'old', { retain: true });
+      world.silence('a', 'c');
+      onA.send(publishOf(topic, 'new', { qos: 1, retain: true }));
+      await world.clock.advance(300);
+      const lastValue = await search(world, topic);
+      await world.clock.advance(100);
+      world.endSilence('a', 'b');
+      await world.clock.advance(stalledMs);
+      world.endSilence();
+      await world.clock.advance(1000);
+      assert.equal(await lastValue(), 'new');
+    });
+  }
+}
