@@ -2,7 +2,6 @@
 
 import {
   type ConnackPacket,
-  type ConnackProperties,
   type ConnectPacket,
   decodePacket,
   OutboundAliases,
@@ -19,14 +18,13 @@ import { type Connection, connectionOf } from '../connection/connection.ts';
 import { Phase } from '../connection/phase.ts';
 import { anySize } from '../connection/sending-side.ts';
 import { checkedRefusal, isPending, notAuthorized } from '../hooks/answers.ts';
-import type { AuthSuccess } from '../hooks/auth-method.ts';
 import {
   changedClient,
   copyClient,
   copyUserProperties,
   hookClient,
 } from '../hooks/hook-arguments.ts';
-import type { AuthenticateAnswer, ConnectRefusal, Welcome } from '../hooks/hook-types.ts';
+import type { AuthenticateAnswer, ConnectRefusal } from '../hooks/hook-types.ts';
 import type { MemoryBudget } from '../load/memory-budget.ts';
 import type { Latencies } from '../metrics/latencies.ts';
 import type { Presence } from '../presence/presence.ts';
@@ -40,6 +38,12 @@ import { PendingWill } from '../session/will.ts';
 import { declareFeatures } from '../settings/features.ts';
 import type { SteadyClock } from '../time/steady-clock.ts';
 import { AuthHandler } from './auth.ts';
+import {
+  type Acceptance,
+  authProperties,
+  negotiatedProperties,
+  receiveMaximumDefault,
+} from './connack-properties.ts';
 import { type ChecksContext, ConnectChecks } from './connect-checks.ts';
 import { onDisconnect } from './disconnect.ts';
 import { hasSessionRoom } from './session-room.ts';
@@ -60,12 +64,7 @@ export interface ConnectContext extends ChecksContext {
   readonly redirects: WeakMap<object, ConnectRefusal>;
 }
 
-/** The Receive Maximum that applies if the property is absent. */
-const receiveMaximumDefault = 65_535;
 const assignedIdBytes = 16;
-
-/** The result of a successful authentication. */
-type Acceptance = Welcome & Pick<AuthSuccess, 'data'>;
 
 /** The refusal for a hook that times out. */
 const unavailable: ConnectRefusal = { reasonCode: ReasonCode.serverUnavailable };
@@ -299,9 +298,10 @@ export class ConnectHandler {
     if (connection.isMqtt5) {
       const imposed = serverKeepAlive(keepAlive, limits.keepAliveMaxSeconds);
       connack.properties = {
-        ...this.#negotiatedProperties(connection, packet, expirySeconds, imposed, packetBytesMax),
-        ...this.#authProperties(connection, packet, admission),
+        ...negotiatedProperties(connection, packet, expirySeconds, imposed, packetBytesMax),
+        ...authProperties(connection, packet, admission),
       };
+      declareFeatures(this.#context.features, connack.properties);
       keepAlive = imposed ?? keepAlive;
     }
     // Check the size of CONNACK before any state changes. [MQTT-3.1.2-24]
@@ -444,50 +444,6 @@ export class ConnectHandler {
     const session = sessions.create(clientId, expirySeconds);
     if (isDurable) durability.begin(session);
     return { session, isResumed: false };
-  }
-
-  /** The CONNACK properties that differ from the client's request or from the defaults. */
-  #negotiatedProperties(
-    connection: Connection,
-    packet: ConnectPacket,
-    expirySeconds: number,
-    keepAlive: number | undefined,
-    packetBytesMax: number,
-  ): ConnackProperties {
-    const { limits } = this.#context;
-    const properties: ConnackProperties = {};
-    if (packet.clientId === '') properties.assignedClientIdentifier = connection.client.clientId;
-    if (expirySeconds !== (packet.properties?.sessionExpiryInterval ?? 0)) {
-      properties.sessionExpiryInterval = expirySeconds;
-    }
-    if (limits.receiveMaximum !== receiveMaximumDefault) {
-      properties.receiveMaximum = limits.receiveMaximum;
-    }
-    if (limits.maximumQoS !== 2) properties.maximumQoS = limits.maximumQoS;
-    if (packetBytesMax < 268_435_460) properties.maximumPacketSize = packetBytesMax;
-    if (limits.topicAliasMaximum !== 0) properties.topicAliasMaximum = limits.topicAliasMaximum;
-    if (keepAlive !== undefined) properties.serverKeepAlive = keepAlive;
-    declareFeatures(this.#context.features, properties);
-    return properties;
-  }
-
-  /** The CONNACK properties that come from authentication. */
-  #authProperties(
-    connection: Connection,
-    packet: ConnectPacket,
-    { responseInformation, userProperties, data }: Acceptance,
-  ): ConnackProperties {
-    const properties: ConnackProperties = { userProperties };
-    // [MQTT-3.1.2-28]
-    if (packet.properties?.requestResponseInformation === true) {
-      properties.responseInformation = responseInformation;
-    }
-    // [MQTT-4.12.0-5] [MQTT-4.12.0-6]
-    if (connection.authentication !== null) {
-      properties.authenticationMethod = connection.authentication.method.name;
-      properties.authenticationData = data;
-    }
-    return properties;
   }
 
   #newClientId(prefix = 'godwit-'): string {
