@@ -5,53 +5,12 @@ import { createConnection, type Socket } from 'node:net';
 import { test } from 'node:test';
 import { PacketType } from '@godwit/protocol';
 import { systemClock } from '@godwit/runtime';
-import { listenTcp } from '@godwit/transport/node';
-import {
-  accepting,
-  outcome,
-  publish,
-  type Script,
-  ScriptedServer,
-} from '../testing/scripted-server.ts';
+import { accepting, outcome, publish } from '../testing/scripted-server.ts';
 import { connect, connectAsync } from './connect.ts';
 import { MqttClient } from './mqtt-client.ts';
 import './node-platform.ts';
 import { Fixture } from '@godwit/testkit/fixture';
-import { Store, type StoredPacket } from './store.ts';
-
-/** Ends the client with the fixture, so that a failed test leaves no client reconnecting. */
-function owned(fixture: Fixture, client: MqttClient): MqttClient {
-  return fixture.own(client, () => client.end(true));
-}
-
-/** A server of MQTT 3.1.1 that is there for one test; `servers` has one for each connection. */
-async function serve(
-  fixture: Fixture,
-  script: Script,
-  version: 4 | 5 = 4,
-): Promise<{ servers: readonly ScriptedServer[]; url: string }> {
-  const servers: ScriptedServer[] = [];
-  const listener = fixture.own(
-    await listenTcp({ host: '127.0.0.1', port: 0 }, stream => {
-      servers.push(new ScriptedServer(stream, version, script));
-    }),
-  );
-  fixture.defer(() => {
-    for (const server of servers) server.destroy();
-  });
-  return { servers, url: `mqtt://127.0.0.1:${listener.port}` };
-}
-
-/** Not that of `node:events`, which takes an 'error' for a failure. */
-function once(client: MqttClient, event: string): Promise<void> {
-  return new Promise(resolve => client.once(event, () => resolve()));
-}
-
-const needsPassword: Script = packet => {
-  if (packet.type !== PacketType.connect) return undefined;
-  const isRight = String(Buffer.from(packet.password ?? [])) === 'right';
-  return [{ type: PacketType.connack, sessionPresent: false, reasonCode: isRight ? 0 : 0x86 }];
-};
+import { needsPassword, once, owned, serve } from '../testing/mqttjs-clients.ts';
 
 test('a refused connection is told with the return code, and is final', async t => {
   const fixture = new Fixture(t);
@@ -178,23 +137,6 @@ test('disconnecting turns false after end for a program that reconnects by itsel
   }
 });
 
-test('messages wait in the store of the program for the next process', async t => {
-  const fixture = new Fixture(t);
-  const outgoingStore = new Store({ clean: false });
-  const options = { outgoingStore, incomingStore: new Store() };
-  const early = owned(fixture, connect('mqtt://127.0.0.1:1', options));
-  early.publish('kept', 'x', { qos: 1 });
-  await early.endAsync();
-  const { url, servers } = await serve(fixture, () => undefined);
-  const client = owned(fixture, connect(url, options));
-  await client.publishAsync('new', 'x', { qos: 1 });
-  assert.deepEqual(
-    servers[0].got(PacketType.publish).map(({ topic }) => topic),
-    ['kept', 'new'],
-  );
-  await client.endAsync();
-});
-
 test('a program may make the connections itself, and say each time when the next one is due', async t => {
   const fixture = new Fixture(t);
   const { url, servers } = await serve(fixture, () => undefined);
@@ -249,47 +191,6 @@ for (const how of ['a forced end', 'the loss of the server']) {
     assert.equal(servers.length, 1);
   });
 }
-
-test('end delivers everything in order, though the store finishes in reverse', async t => {
-  const fixture = new Fixture(t);
-  const { url, servers } = await serve(fixture, () => undefined);
-  const writes: (() => void)[] = [];
-  class Reversing extends Store {
-    override put(packet: StoredPacket, done: () => void): this {
-      writes.push(() => super.put(packet, done));
-      systemClock.defer(() => writes.pop()!());
-      return this;
-    }
-  }
-  const client = owned(fixture, connect(url, { outgoingStore: new Reversing() }));
-  for (const [at, qos] of ([1, 0, 2, 1, 0, 1] as const).entries())
-    client.publish(`${at}`, '', { qos });
-  await client.endAsync();
-  assert.equal(
-    servers[0]
-      .got(PacketType.publish)
-      .map(({ topic }) => topic)
-      .join(''),
-    '012345',
-  );
-});
-
-test("a stored message survives a refusal, and reconnect works in the 'error' listener", async t => {
-  const fixture = new Fixture(t);
-  const { url, servers } = await serve(fixture, needsPassword);
-  const client = owned(fixture, connect(url, { username: 'ada', outgoingStore: new Store() }));
-  client.publish('kept', '', { qos: 1 }, () => {});
-  client.once('error', () => {
-    client.options.password = 'right';
-    client.reconnect();
-  });
-  await once(client, 'connect');
-  await client.endAsync();
-  assert.deepEqual(
-    servers[1].got(PacketType.publish).map(({ topic }) => topic),
-    ['kept'],
-  );
-});
 
 test('reconnect acts at once in every state, with the options of that moment', async t => {
   const fixture = new Fixture(t);
