@@ -1,4 +1,4 @@
-import { deepEqual, equal, rejects } from 'node:assert/strict';
+import { deepEqual, equal, ok, rejects } from 'node:assert/strict';
 import { suite, test } from 'node:test';
 import { VirtualClock } from '@godwit/testkit';
 import { Gate, GateFullError } from './gate.ts';
@@ -67,4 +67,39 @@ suite('Gate', () => {
     await Promise.all([running, next, ...late]);
     deepEqual(done, ['n1']);
   });
+});
+
+test('a full gate refuses a fleet without a look at every waiter for each refusal', async () => {
+  const clock = new VirtualClock();
+  const gate = new Gate({ runningMax: 1, waitingMax: 1000, clock });
+  let looks = 0;
+  let hasLeft = false;
+  const isAbandoned = () => {
+    looks += 1;
+    return hasLeft;
+  };
+  const refused: string[] = [];
+  const enter = (from: string) =>
+    void gate
+      .run(() => new Promise(() => {}), from, { isAbandoned })
+      .catch(() => refused.push(from));
+  for (const from of ['running', 'twice', 'twice']) enter(from);
+  for (let n = 0; n < 998; n += 1) enter(`early ${n}`);
+  // The source with two waiters gets no third, and loses one to a newcomer at once.
+  for (const from of ['twice', 'newcomer']) enter(from);
+  await clock.settle();
+  deepEqual(refused.splice(0), ['twice', 'twice']);
+
+  looks = 0;
+  for (let n = 0; n < 500; n += 1) enter(`late ${n}`);
+  await clock.settle();
+  equal(refused.splice(0).length, 500);
+  equal(looks, 1000);
+
+  hasLeft = true;
+  await clock.advance(50);
+  enter('last');
+  await clock.settle();
+  equal(refused.length, 1000);
+  ok(!refused.includes('last'));
 });

@@ -44,6 +44,11 @@ export interface GateAttempt {
  * after each wasted piece of work, this many turns go to recent arrivals.
  */
 const freshTurnsAfterWaste = 4;
+/**
+ * A full gate looks for waiters who have left, but only at this many sources per millisecond.
+ * Otherwise refusing a large fleet would take the time that admitting it needs.
+ */
+const sourcesPerMs = 20;
 
 interface Waiter {
   readonly sinceMs: number;
@@ -63,6 +68,10 @@ export class Gate {
   #running: number;
   /** Turns that still go to recent arrivals instead of the oldest. */
   #freshTurns = 0;
+  /** Upper bound on the waiters of any one source. */
+  #longestLength = 0;
+  /** When a full gate may next look for waiters who have left. */
+  #nextSearchMs = 0;
 
   constructor(options: GateOptions) {
     this.#runningMax = options.runningMax;
@@ -131,23 +140,31 @@ export class Gate {
     const queue = this.#queues.get(from);
     if (queue === undefined) this.#queues.set(from, [waiter]);
     else queue.push(waiter);
+    this.#longestLength = Math.max(this.#longestLength, queue?.length ?? 1);
     this.#waiting += 1;
   }
 
   /** @throws GateFullError unless another source has more waiters than `from` would have */
   #makeRoom(from: string): void {
-    let [most, longest]: [string, Waiter[]] = [from, []];
+    const nowMs = this.#clock.monotonicMs();
+    if (nowMs < this.#nextSearchMs && !this.#mayEvict(from)) throw new GateFullError();
+    let longest: Waiter[] = [];
     for (const [other, queue] of this.#queues) {
       this.#dropLate(queue);
       if (queue.length === 0) this.#queues.delete(other);
-      else if (queue.length > longest.length) [most, longest] = [other, queue];
+      else if (queue.length > longest.length) longest = queue;
     }
+    this.#longestLength = longest.length;
+    this.#nextSearchMs = nowMs + Math.floor(this.#queues.size / sourcesPerMs);
     if (this.#waiting < this.#waitingMax) return;
-    const own = this.#queues.get(from)?.length ?? 0;
-    if (most === from || longest.length <= own + 1) throw new GateFullError();
+    if (!this.#mayEvict(from)) throw new GateFullError();
     // Evict the newest waiter, which has waited least.
     longest.pop()?.refuse(new GateFullError());
     this.#waiting -= 1;
+  }
+
+  #mayEvict(from: string): boolean {
+    return this.#longestLength > (this.#queues.get(from)?.length ?? 0) + 1;
   }
 
   #isLate({ sinceMs, attempt }: Waiter): boolean {
