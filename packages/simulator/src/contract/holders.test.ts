@@ -198,6 +198,20 @@ const columns: Record<ContractColumn, [promise: string, check: (holder: Holder) 
         await site.moveData('export');
       },
     ],
+    'expiry after restart': [
+      'a message that expires after a restart harms neither the others nor their count',
+      async holder => {
+        await using site = await started(holder);
+        await putAll(site, holder, ['short'], { expirySeconds: 20 });
+        await putAll(site, holder, ['a', 'b']);
+        await site.restart('kill');
+        await site.clock.advance(100_000);
+        await putAll(site, holder, ['c']);
+        const names = holder.ignoresExpiry ? ['short', ...three] : three;
+        equal(holder.count(site), names.length);
+        await expectHeld(site, holder, names);
+      },
+    ],
   };
 
 for (const [name, holder] of Object.entries(holders)) {

@@ -19,7 +19,8 @@ export type ContractColumn =
   | 'rights'
   | 'more homes'
   | 'nobody takes'
-  | 'expiry';
+  | 'expiry'
+  | 'expiry after restart';
 
 export interface Item {
   /** The topic is `held/NAME`, and the payload begins with the name. */
@@ -51,6 +52,8 @@ export interface Holder {
   newestMs?(site: Site): Promise<number>;
   /** Its backlog moves from the accept log to files of its own. */
   readonly hasOwnFiles?: boolean;
+  /** It hands a message on although the message's expiry interval has passed. */
+  readonly ignoresExpiry?: boolean;
   /** Why a disk that it has filled itself needs room from elsewhere before anything can leave. */
   readonly needsRoom?: string;
   readonly notApplicable: Partial<Record<ContractColumn, string>>;
@@ -144,6 +147,7 @@ const will: Holder = {
     bound: 'each session has at most one will',
     'nobody takes': 'a will is published when it is due',
     expiry: 'the expiry of a will begins when it is published',
+    'expiry after restart': 'see the column `expiry`',
   },
 };
 
@@ -161,6 +165,7 @@ const delayed: Holder = {
     filter: noFilter,
     bound: retained.notApplicable.bound!,
     expiry: 'the expiry of a delayed message begins when it is due',
+    'expiry after restart': 'see the column `expiry`',
   },
 };
 
@@ -192,6 +197,7 @@ const presence: Holder = {
     bound: retained.notApplicable.bound!,
     'power cut': 'nobody is told that a record is stored, so the last sync interval may be lost',
     'full disk': 'records wait in memory for room, and refuse no client',
+    'expiry after restart': 'all records are kept equally long',
   },
 };
 
@@ -218,13 +224,14 @@ const flowBacklog: Holder = {
   prepare: async site => Object.assign(site.remote, { mode: 'down' }),
   put: publish,
   take: written,
+  ignoresExpiry: true,
   hasOwnFiles: true,
   count: site => statusOf(site).waitingMessages,
   notApplicable: {
     rights: notForClients,
     bound: 'a flow refuses new messages at its bound, and keeps those that it has acknowledged',
     expiry:
-      'a flow drops an expired message when it reaches it; until then `bytesMax` bounds the backlog',
+      'only MQTT targets leave out an expired message, at its turn; `bytesMax` bounds the backlog',
   },
 };
 
@@ -249,6 +256,7 @@ const flowDeadLetters: Holder = {
     filter: 'a dead letter has passed the filter already',
     bound: flowBacklog.notApplicable.bound!,
     expiry: 'dead letters stay until the operator has seen them',
+    'expiry after restart': 'see the column `expiry`',
   },
 };
 
@@ -275,6 +283,7 @@ const stream: Holder = {
     await site.reload(streamSettings({}));
   },
   hasOwnFiles: true,
+  ignoresExpiry: true,
   count: site => streamOf(site).messages,
   newestMs: async site =>
     (await site.run(site.broker.streams.history('log', { order: 'newest', limit: 1 }))).items[0]
