@@ -33,6 +33,7 @@ export {
   formatOfUser,
   homeOwner,
   homesFormat,
+  isInternalOwner,
   readerKey,
   settingsFormat,
 } from './format/session-record.ts';

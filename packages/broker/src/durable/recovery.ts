@@ -14,7 +14,12 @@ import {
   readDoneUpTo,
   readProgress,
 } from '../format/progress-mark.ts';
-import { readerOwner, readSession, readSubscription } from '../format/session-record.ts';
+import {
+  isInternalOwner,
+  readerOwner,
+  readSession,
+  readSubscription,
+} from '../format/session-record.ts';
 import type { ClientInfo } from '../hooks/hook-types.ts';
 import type { Retained } from '../retained/retained.ts';
 import type { OtherHomes } from '../routing/other-homes.ts';
@@ -143,7 +148,7 @@ export class Recovery {
       earlyMark: (key, bytes) => {
         const found = this.#found.get(key);
         // The marks of readers and other homes have rules of their own.
-        if (found && !found.session.owner?.startsWith('\0'))
+        if (found && !isInternalOwner(found.session.owner))
           this.#done.advance(found, readDoneUpTo(bytes));
       },
       mark: (key, bytes) => this.#mark(key, bytes),
@@ -168,7 +173,7 @@ export class Recovery {
   async resume(): Promise<void> {
     for (const { session } of this.#withExpiringMessages) {
       // Readers and other homes count their own messages, so nothing else may drop one.
-      if (session.queue.length > 0 && !session.owner?.startsWith('\0')) session.expectExpiry(1);
+      if (session.queue.length > 0 && !isInternalOwner(session.owner)) session.expectExpiry(1);
     }
     const expired = this.#startExpiries();
     for (const [index, { session, isOver }] of expired.entries()) {
@@ -308,7 +313,7 @@ export class Recovery {
 
   #noteQos0(found: DurableSession): void {
     // Readers, other homes and sessions that queue all QoS 0 keep the order by themselves.
-    if (found.session.owner?.startsWith('\0') || found.session.context.queueQos0) return;
+    if (isInternalOwner(found.session.owner) || found.session.context.queueQos0) return;
     this.#view.readMessage();
     const details = this.#detailsOf(found);
     details.qos0Topics ??= new Set();

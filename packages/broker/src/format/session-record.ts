@@ -69,6 +69,11 @@ export function formatOfUser(
 /** The owner of the records that a home keeps about its mesh. */
 export const homeOwner = '\0home';
 
+/** Whether a session with this owner belongs to a reader or a home, and not to a client. */
+export function isInternalOwner(owner: string | null | undefined): boolean {
+  return owner?.startsWith('\0') === true;
+}
+
 export interface SessionRecord {
   readonly number: number;
   readonly expirySeconds: number;

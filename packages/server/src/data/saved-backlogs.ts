@@ -4,6 +4,7 @@ import {
   type ArchiveRecord,
   backlogName,
   homeOwner,
+  isInternalOwner,
   readerKey,
 } from '@godwit/broker';
 
@@ -70,7 +71,7 @@ export class SavedBacklogs {
 
 /** Whether a session with this owner holds the messages of a stream, queue or flow. */
 export function isReader(owner: string | null): boolean {
-  return owner?.startsWith('\0') === true && owner !== homeOwner;
+  return isInternalOwner(owner) && owner !== homeOwner;
 }
 
 function append(ranges: Range[], first: number, count: number): void {

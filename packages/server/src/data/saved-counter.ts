@@ -2,6 +2,8 @@
  * Counts the records that a repair has saved, as the operator knows them. Sessions that the broker
  * keeps for itself are left out, and a user that several homes have stored counts once.
  */
+
+import { isInternalOwner } from '@godwit/broker';
 import { isReader, type SavedRecord } from './saved-backlogs.ts';
 
 export class SavedCounter {
@@ -23,7 +25,7 @@ export class SavedCounter {
     if (record.kind === 'message') {
       if (record.targets.some(({ clientId }) => !this.#readers.has(clientId)))
         this.#count('message');
-    } else if (record.kind === 'session' && record.owner?.startsWith('\0')) {
+    } else if (record.kind === 'session' && isInternalOwner(record.owner)) {
       this.#ownSessions.add(record.clientId);
       if (isReader(record.owner)) this.#readers.add(record.clientId);
     } else if ('key' in record) {

@@ -3,6 +3,7 @@ import {
   type ArchiveRecord,
   firstShareMap,
   homeOwner,
+  isInternalOwner,
   type ShareMap,
   shareOf,
 } from '@godwit/broker';
@@ -47,7 +48,7 @@ export class ShareCensus {
       if (peer !== undefined) this.peers.add(peer);
       for (const share of moveRecord.exec(record.clientId)?.[1].split(',') ?? [])
         moving.add(Number(share));
-    } else if (!record.owner?.startsWith('\0')) {
+    } else if (!isInternalOwner(record.owner)) {
       clients.add(record.clientId);
       count(record.clientId);
     }

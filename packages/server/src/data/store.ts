@@ -4,6 +4,7 @@ import {
   type ArchivedTarget,
   ArchiveWriter,
   homeOwner,
+  isInternalOwner,
   presenceMarker,
   presencePrefix,
   readArchive,
@@ -163,7 +164,7 @@ async function inspectHome(path: string, readers: Set<string>): Promise<StoreRep
       if (record.kind === 'session') {
         const { clientId, owner, sentUpTo, received } = record;
         if (owner === homeOwner) continue;
-        (owner?.startsWith('\0') ? readers : clients).add(clientId);
+        (isInternalOwner(owner) ? readers : clients).add(clientId);
         queues.set(clientId, {
           clientId,
           waiting: 0,
