@@ -81,3 +81,19 @@ for (const [name, search] of Object.entries(searchers)) {
     });
   }
 }
+
+for (const first of ['b', 'c']) {
+  test(`a value from a home that lacks the new filter follows a removal from home ${first}`, async () => {
+    const world = await meshWorld(['a', 'b', 'c']);
+    const topic = world.keyOn('c', 'r/');
+    const remover = await world.connected(world.keyOn(first, 'pub'));
+    const onA = await world.connected(world.keyOn('a', 'pub'));
+    world.silence('a', 'b');
+    const lastValue = await subscription(world, 'r/#');
+    await world.clock.advance(10);
+    await published(remover, topic, '', { retain: true });
+    await published(onA, topic, 'new', { retain: true });
+    world.endSilence();
+    assert.equal(await lastValue(), 'new');
+  });
+}

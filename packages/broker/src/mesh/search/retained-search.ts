@@ -1,7 +1,7 @@
 /**
  * Collects the retained messages for a new subscription from all homes. A page may be older than a
  * message that the subscriber has got meanwhile, so such live messages override the pages. A live
- * message that was delayed between homes may be the older one, so its topic is fetched again.
+ * message from before the first fetch may be the older one, so its topic is fetched again.
  */
 import { FilterTree } from '@godwit/protocol';
 import { smallBytes } from '../../load/memory-budget.ts';
@@ -119,9 +119,10 @@ class Search implements RemoteWalk {
   #fetches = 0;
   /** By topic: a live message to send in place of the fetched one, or null to send none. */
   readonly #overrides = new Map<string, Message | null>();
-  /** By topic: the home that sent an override which was accepted before this search began. */
+  /** By topic: the home that sent an override which was accepted before the first fetch. */
   #lateSenders: Map<string, string> | undefined;
-  readonly #openedAtMs: number;
+  /** When fetching may begin. From then on, all homes send their messages for the filter here. */
+  #readyAtMs = Number.POSITIVE_INFINITY;
   #rememberedBytes = 0;
   #last: Message | null = null;
   #isWatching = false;
@@ -131,8 +132,8 @@ class Search implements RemoteWalk {
     this.#all = all;
     this.#wanted = wanted;
     this.#onProgress = onProgress;
-    this.#openedAtMs = all.table.context.clock.monotonicMs();
     void all.barriers.messagesArrived().then(() => {
+      this.#readyAtMs = all.table.context.clock.monotonicMs();
       this.#sources = new Map();
       this.#wake();
     });
@@ -203,7 +204,7 @@ class Search implements RemoteWalk {
     if (known === null || (!known && !this.#reserve(topicBytes + topic.length, 1))) return;
     const fits = this.#reserve(known ? size - known.size : size + 3 * topicBytes, 0.5);
     this.#overrides.set(topic, fits ? message.kept() : null);
-    if (fits && ageMs > this.#all.table.context.clock.monotonicMs() - this.#openedAtMs) {
+    if (fits && this.#all.table.context.clock.monotonicMs() - ageMs < this.#readyAtMs) {
       this.#lateSenders ??= new Map();
       this.#lateSenders.set(topic, from);
     } else this.#lateSenders?.delete(topic);
