@@ -62,7 +62,7 @@ export const operatorTrials: Trials = {
     await fleet.powerOff(third);
     rmSync(third.path('data'), { recursive: true });
     await fleet.enrol(third, ['cluster', 'join', await newToken(fleet, first)], joined);
-    for (const machine of [second, third]) await install(running, machine, previous);
+    for (const machine of [second, third, first]) await install(running, machine, previous);
     await expectNoLoss(running);
   }, previous),
 
