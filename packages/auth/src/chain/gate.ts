@@ -68,9 +68,9 @@ export class Gate {
   #running: number;
   /** Turns that still go to recent arrivals instead of the oldest. */
   #freshTurns = 0;
-  /** Upper bound on the waiters of any one source. */
+  /** No source's queue is longer than this. It is exact just after a search for room. */
   #longestLength = 0;
-  /** When a full gate may next look for waiters who have left. */
+  /** The monotonic time from which a full gate again searches its queues for abandoned tasks. */
   #nextSearchMs = 0;
 
   constructor(options: GateOptions) {

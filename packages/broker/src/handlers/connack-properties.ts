@@ -10,7 +10,7 @@ export const receiveMaximumDefault = 65_535;
 /** The result of a successful authentication. */
 export type Acceptance = Welcome & Pick<AuthSuccess, 'data'>;
 
-/** The settings and limits that differ from the client's request or from the defaults. */
+/** The CONNACK properties for limits and settings that differ from CONNECT or MQTT's defaults. */
 export function negotiatedProperties(
   connection: Connection,
   packet: ConnectPacket,

@@ -10,7 +10,7 @@ export function owned(fixture: Fixture, client: MqttClient): MqttClient {
   return fixture.own(client, () => client.end(true));
 }
 
-/** A server of MQTT 3.1.1 that is there for one test; `servers` has one for each connection. */
+/** Listens until the test ends. Each connection adds a scripted server to `servers`. */
 export async function serve(
   fixture: Fixture,
   script: Script,

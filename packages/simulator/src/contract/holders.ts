@@ -52,7 +52,7 @@ export interface Holder {
   newestMs?(site: Site): Promise<number>;
   /** Its backlog moves from the accept log to files of its own. */
   readonly hasOwnFiles?: boolean;
-  /** It hands a message on although the message's expiry interval has passed. */
+  /** True if the holder still delivers a message whose expiry interval has passed. */
   readonly ignoresExpiry?: boolean;
   /** Why a disk that it has filled itself needs room from elsewhere before anything can leave. */
   readonly needsRoom?: string;

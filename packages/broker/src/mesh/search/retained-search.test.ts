@@ -1,4 +1,4 @@
-/** A search ends on a topic's retained value, although an older message arrives meanwhile. */
+/** Tests that a search across homes finds the current retained value despite delayed messages. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { PacketType } from '@godwit/protocol';

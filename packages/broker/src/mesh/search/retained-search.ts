@@ -119,7 +119,7 @@ class Search implements RemoteWalk {
   #fetches = 0;
   /** By topic: a live message to send in place of the fetched one, or null to send none. */
   readonly #overrides = new Map<string, Message | null>();
-  /** By topic: the home that sent an override which was accepted before the first fetch. */
+  /** The topics whose live message may be older than the fetched value, each with its sending home. */
   #lateSenders: Map<string, string> | undefined;
   /** When fetching may begin. From then on, all homes send their messages for the filter here. */
   #readyAtMs = Number.POSITIVE_INFINITY;

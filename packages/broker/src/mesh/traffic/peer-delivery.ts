@@ -29,7 +29,7 @@ import type { Forwarder } from './forwarder.ts';
 import type { LocalInterest } from './local-interest.ts';
 
 export interface ArrivalHandlers {
-  /** Subscribers get a message with the RETAIN flag, which the home `from` accepted `ageMs` ago. */
+  /** Called before subscribers get a message with RETAIN that home `from` accepted `ageMs` ago. */
   onLive(message: Message, from: string, ageMs: number): void;
   /** A message has become the retained message of this topic. */
   onKept(topic: string): void;
