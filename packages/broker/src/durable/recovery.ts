@@ -287,7 +287,6 @@ export class Recovery {
     for (const subscription of session.subscriptions.values()) {
       const key = subscriptionKey(number, subscription.filter);
       this.#postponed!.set(key, writeSubscription(subscription, false));
-      session.unsubscribe(subscription);
     }
     this.#found.delete(number);
     session.durable = null;

@@ -43,9 +43,9 @@ export function startRequest(
   if (resumed) return { start: positionText(resumed), position: resumed, until, lastValues };
   const place = parseStart(start ?? (lastValues === undefined ? 'latest' : 'earliest'), nowMs);
   if (place === null) return `the start must be one of: ${startForms}`;
-  let position: StreamPosition | undefined;
+  if (place === 'latest') return { start, position: undefined, until, lastValues };
+  let position: StreamPosition;
   if (place === 'earliest') position = since(0);
-  else if (place === 'latest') position = undefined;
   else if ('timeMs' in place) position = since(place.timeMs);
   else position = { streamId: 0, after: Math.max(0, place.offset - 1), fromMs: 0 };
   return { start, position, until, lastValues };

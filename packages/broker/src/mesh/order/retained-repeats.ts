@@ -64,7 +64,6 @@ export class RetainedRepeats {
 
   tick(): void {
     for (const topic of this.#topics) if (!this.#delivered.get(topic)) this.#topics.delete(topic);
-    this.#schedule();
   }
 
   /** Makes the open repeats now, before sessions leave this home. It does not wait long. */
