@@ -1,11 +1,13 @@
 /** A returning client writes only what has changed, and SUBACK still proves that all of it is stored. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { PacketType, type SubscriptionRequest } from '@godwit/protocol';
+import { PacketType, ReasonCode, type SubscriptionRequest } from '@godwit/protocol';
+import { EngineError } from '@godwit/storage';
 import type { RawClient } from '@godwit/testkit';
 import { readSession, readSubscription } from '../format/session-record.ts';
 import { neverExpires } from '../session/session.ts';
 import { type DurableWorld, durableWorld } from '../testing/durable-world.ts';
+import { asked } from '../testing/feed-clients.ts';
 import { textsAt } from '../testing/mesh-clients.ts';
 import { meshWorld } from '../testing/mesh-world.ts';
 import { arrivedAt, subscribe } from '../testing/test-broker.ts';
@@ -207,4 +209,26 @@ test('a subscription that has got all retained messages is owed none after a cra
   for (const _ of [1, 2, 3]) await world.sync();
   const [row] = world.engine.subscriptions.values;
   assert.equal(readSubscription(...row).feedAfter, null);
+});
+
+test("SUBACK waits until a stream reader's new start is stored, although its options are the same", async () => {
+  const world = await durableWorld({ streams: [{ name: 's', filter: 'a' }] }, true);
+  const client = await world.lasting();
+  await asked(client, '$stream/s');
+  await world.settle();
+  world.engine.isAutomatic = false;
+  sendSubscribe(client, { filter: '$stream/s@earliest', qos: 1 });
+  await expectSubackAfterSync(world, client);
+});
+
+test('options that a refusal has rolled back are stored again by the next SUBSCRIBE', async t => {
+  const world = await durableWorld({}, true);
+  const client = await world.lasting({}, 'a/#');
+  const { mock } = t.mock.method(world.engine.subscriptions, 'put');
+  mock.mockImplementationOnce(() => Promise.reject(new EngineError('full', 'by hand')));
+  const changed = { ...usual, filter: 'a/#', qos: 1, retainHandling: 2 } as const;
+  client.send({ type: PacketType.subscribe, packetId: 1, subscriptions: [changed, changed] });
+  assert.equal((await client.expect(PacketType.suback)).reasonCodes[0], ReasonCode.quotaExceeded);
+  await subscribe(client, 'a/#', { retainHandling: 2 });
+  assert.deepEqual(storedOptions(world), [usual]);
 });

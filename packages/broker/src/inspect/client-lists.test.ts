@@ -3,6 +3,7 @@ import { deepEqual } from 'node:assert/strict';
 import { test } from 'node:test';
 import { durableWorld } from '../testing/durable-world.ts';
 import { published } from '../testing/mesh-clients.ts';
+import { meshWorld } from '../testing/mesh-world.ts';
 import { subscribe, testBroker } from '../testing/test-broker.ts';
 
 test('each matching subscription is a receiver, with its kind and state', async () => {
@@ -81,4 +82,30 @@ test('the busiest clients are sorted by their rate, then by their total', async 
   await published(busy, 'a', '');
   await clock.advance(1000);
   deepEqual(await Promise.all(lists), [['busy 1', 'earlier 0', 'idle 0'], ['idle 0']]);
+});
+
+test("another home's client is no receiver here, even if its identifier looks like a flow's", async () => {
+  const world = await meshWorld(['a', 'b']);
+  await subscribe(await world.connected(world.keyOn('b', '_flow/')), '$share/g/t');
+  deepEqual([...world.brokers.get('a')!.inspector.receivers('t')].filter(Boolean), []);
+});
+
+test('a site is a trusted user with a stored bridge, and is online while any of its bridges is', async () => {
+  const trustedUsers = ['north', 'south', 'plain', 'clean'];
+  const hooks = { authenticate: () => true };
+  const world = await durableWorld({ topics: { trustedUsers }, hooks }, true);
+  for (const clientId of ['north 1', 'north away', 'south away', 'plain', 'clean', 'stranger']) {
+    const [username, state] = clientId.split(' ');
+    const client = await world[username === 'clean' ? 'connected' : 'lasting']({
+      clientId,
+      username,
+    });
+    await subscribe(client, 't', { noLocal: true, retainAsPublished: username !== 'plain' });
+    if (state === 'away') client.stream.destroy();
+  }
+  await world.settle();
+  deepEqual(Object.fromEntries(await world.broker.inspector.sites()), {
+    north: true,
+    south: false,
+  });
 });
