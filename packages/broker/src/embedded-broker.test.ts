@@ -129,3 +129,43 @@ test('after a storage failure, an error of onFailure is reported and close stops
   assert.deepEqual(errors, ['Error: no pager']);
   assert.equal(stop.mock.callCount(), 1);
 });
+
+test('a routed upgrade is served only with valid options, and only until the broker closes', async t => {
+  const fixture = new Fixture(t);
+  const server = createHttpServer();
+  const port = await listening(fixture, server);
+  const broker = fixture.own(await createBroker());
+  const warnings = t.mock.method(process, 'emitWarning', () => {}).mock;
+  const statusWith = (options: object) => {
+    server.once('upgrade', (asked, socket, head) =>
+      broker.handleUpgrade(asked, socket, head, options),
+    );
+    return upgradeStatus(port, '/any');
+  };
+  assert.equal(await statusWith({}), 101);
+  for (const options of [{ connectionsMax: 1 }, { mountpoint: 'a/' }, { mountPoint: '#' }])
+    assert.equal(await statusWith(options), 500);
+  assert.equal(warnings.callCount(), 1);
+  await broker.close();
+  assert.equal(await statusWith({}), 503);
+});
+
+test('no listener opens with misspelled access control, or outlives its broker', async t => {
+  const broker = new Fixture(t).own(await createBroker());
+  const url = `mqtt://${host}:0`;
+  await assert.rejects(broker.listen(url, { mountpoint: 'a/' } as object), RangeError);
+  const server = createHttpServer();
+  await Promise.all([broker.attach(server), broker.close()]);
+  assert.equal(server.listenerCount('upgrade'), 0);
+  await assert.rejects(broker.attach(server), /the broker is closed/);
+});
+
+test('a failed start stops its engine, unless another broker uses that engine', async t => {
+  for (const isInUse of [false, true]) {
+    const engine = new HandEngine(true);
+    const stop = t.mock.method(engine, 'stop').mock;
+    await using _first = await createBroker(isInUse ? { engine } : {});
+    await assert.rejects(createBroker({ engine, limits: { queueMessagesMax: -1 } }), RangeError);
+    assert.equal(stop.callCount(), isInUse ? 0 : 1);
+  }
+});
