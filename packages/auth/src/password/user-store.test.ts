@@ -1,6 +1,7 @@
 import { deepEqual, equal, rejects } from 'node:assert/strict';
 import { suite, test } from 'node:test';
 import { systemClock } from '@godwit/runtime';
+import { VirtualClock } from '@godwit/testkit';
 import { Gate } from '../chain/gate.ts';
 import { login } from '../testing/requests.ts';
 import { argon2Hash } from './argon2-hash.ts';
@@ -173,4 +174,62 @@ suite('UserStore', () => {
     await rejects(users.authenticate(login('ada', 'engine')), /only a running server/);
     await rejects(store.put('ada', { hash: await cheap }), /only a running server/);
   });
+});
+
+const random = (letter: string) => ({ password: letter.repeat(22), isRandom: true });
+
+test('a preview, a failed check and an import with one invalid user change nothing', async () => {
+  const table = new MemoryTable();
+  const store = await opened(table);
+  await store.put('ada', random('a'));
+  const before = new Map(table.values);
+  const refuse = () => {
+    throw new Error('refused');
+  };
+  deepEqual(store.preview('ada', { groups: ['staff'] }).groups, ['staff']);
+  await rejects(async () => store.preview('', random('b')), RangeError);
+  await rejects(store.put('ada', random('b'), refuse), /refused/);
+  await rejects(store.remove('ada', refuse), /refused/);
+  const valid = { name: 'bob', ...random('b') };
+  await rejects(store.changeAll([valid], refuse), /refused/);
+  await rejects(store.changeAll([valid, { ...valid, name: '' }]), /1\.name/);
+  Object.assign(store, { sizeMax: 1 });
+  await rejects(store.changeAll([valid]), /the most is 1/);
+  deepEqual(table.values, before);
+});
+
+test('an import replaces rights only if it names any, and only real changes are reported', async t => {
+  const raiseFormat = t.mock.fn(async () => {});
+  const store = await opened(Object.assign(new MemoryTable(), { raiseFormat }));
+  await store.put('ada', { ...random('a'), clientId: 'lamp' });
+  equal(raiseFormat.mock.callCount(), 1);
+  const changed: string[] = [];
+  store.records.watch(name => changed.push(name));
+  const record = store.records.read('ada')!;
+  const ada = { name: 'ada', hash: record.hash };
+  await store.records.write([['ada', record]]);
+  await store.putAll([{ ...ada, groups: ['admins'] }, ada]);
+  await rejects(store.records.write([['ada', { ...record, hash: 'plain' }]]));
+  equal(await store.newHash('ada', random('a').password), null);
+  deepEqual([changed, store.get('ada')!.clientId], [[], 'lamp']);
+  await store.putAll([{ ...ada, groups: ['staff'] }]);
+  deepEqual([changed, store.get('ada')!.clientId], [['ada'], undefined]);
+});
+
+test('the end of each old password is reported once, until the store closes', async () => {
+  const clock = new VirtualClock();
+  const store = new UserStore(new Gate({ runningMax: 1, waitingMax: 1 }), clock);
+  await store.open(new MemoryTable());
+  for (const [at, name] of ['ada', 'removed', 'bob', 'late'].entries()) {
+    await store.put(name, random('a'));
+    await store.put(name, { ...random('b'), oldPasswordUntilMs: clock.wallMs() + 2000 * (at + 1) });
+  }
+  await store.remove('removed');
+  const ended: string[] = [];
+  store.onChanges(names => ended.push(`${names} ${clock.monotonicMs()}`));
+  await clock.advance(7000);
+  store.close();
+  await clock.advance(7000);
+  deepEqual(ended, ['ada 2000', 'bob 6000']);
+  equal(store.get('ada')!.oldPassword, undefined);
 });
