@@ -3,10 +3,11 @@ import { test } from 'node:test';
 import { type Packet, PacketType, ReasonCode } from '@godwit/protocol';
 import { SeededRandom } from '@godwit/testkit';
 import { ErrorCode, type MqttError } from '../errors.ts';
+import { persistent, ReceivingClient } from '../testing/receiving-client.ts';
 import { accepting, type Meeting, meet, outcome, publish } from '../testing/scripted-server.ts';
 import { RequestError, ResponseError } from './request-error.ts';
 import { Requester, type RequesterOptions } from './requester.ts';
-import { respond } from './responder.ts';
+import { declareResponder, respond } from './responder.ts';
 
 const utf8 = new TextEncoder();
 
@@ -158,3 +159,53 @@ test('respond() answers with what the function returns, or an error', async t =>
   await left;
   assert.equal(await responder.closed, undefined);
 });
+
+test('a closed requester rejects open and later requests, and unsubscribes', async t => {
+  const client = new ReceivingClient(t);
+  const requester = new Requester(client.mqtt);
+  const open = assert.rejects(requester.request('sum', ''), /the requester was closed/);
+  await client.clock.settle();
+  await client.settled(requester.close());
+  await open;
+  await assert.rejects(client.settled(requester.request('sum', '')), { code: 'closed' });
+  assert.equal(client.last.got(PacketType.unsubscribe).length, 1);
+});
+
+for (const [holdsMessage, qos, repeats] of [
+  [false, 1, 0],
+  [true, 1, 1],
+  [true, 2, 0],
+] as const) {
+  test(`a reconnect repeats ${repeats} requests with QoS ${qos} whose response has QoS ${holdsMessage ? 0 : 1}`, async t => {
+    const client = new ReceivingClient(t, persistent);
+    await client.read('job', { ack: 'manual' });
+    if (holdsMessage) await client.send('job');
+    const response = new Requester(client.mqtt).request('sum', '', { qos });
+    await client.clock.settle();
+    const [request] = client.last.got(PacketType.publish);
+    await client.drop();
+    await client.clock.advance(1000);
+    assert.equal(client.last.got(PacketType.publish).length, repeats);
+    client.last.send(answer(request, '2', 5));
+    assert.equal((await client.settled(response)).text(), '2');
+  });
+}
+
+for (const [result, response, warnings] of [
+  [new ResponseError('no such sum'), 'no such sum', 0],
+  [new Error('secret'), 'the responder failed', 1],
+  [7, 'the response could not be sent', 1],
+] as const) {
+  test(`a declared responder answers "${response}" twice, with ${warnings} warnings`, async t => {
+    const sum = () => (result instanceof Error ? Promise.reject(result) : (result as never));
+    const client = new ReceivingClient(t, {
+      subscriptions: [declareResponder('sum', sum, { qos: 1 })],
+    });
+    for (const _ of [1, 2]) await client.send('sum', { properties: { responseTopic: 'back' } });
+    const sent = client.last.got(PacketType.publish).map(one => `${Buffer.from(one.payload)}`);
+    assert.deepEqual(
+      [sent, client.answers, client.warnings.length],
+      [[response, response], [1, 2], warnings],
+    );
+  });
+}

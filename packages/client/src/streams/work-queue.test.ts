@@ -1,8 +1,9 @@
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { PacketType } from '@godwit/protocol';
+import { ReceivingClient } from '../testing/receiving-client.ts';
 import { ScriptedNetwork } from '../testing/scripted-network.ts';
-import { workQueue } from './work-queue.ts';
+import { BadJobError, workQueue } from './work-queue.ts';
 
 /** A worker whose broker answers nothing after SUBACK. */
 async function silentBroker(t: TestContext, handle: () => unknown = () => {}) {
@@ -95,4 +96,40 @@ test('a drain pauses a worker that fails to stop, and ends with its running job'
     [1],
   );
   assert.equal(server.got(PacketType.disconnect).length, 1);
+});
+
+test('a refusal carries a short, printable reason, and says whether the job is bad', async t => {
+  for (const [error, verdicts] of [
+    [new Error(`no\0\nmail${'!'.repeat(70_000)}`), []],
+    [new BadJobError('no mail'), [['job', 'bad']]],
+  ] as const) {
+    const { clock, server, sendJob } = await silentBroker(t, () => Promise.reject(error));
+    sendJob(1);
+    await clock.settle();
+    const [{ reasonCode, properties }] = server.got(PacketType.puback);
+    assert.deepEqual([reasonCode, properties?.userProperties ?? []], [0x80, verdicts]);
+    assert.match(properties!.reasonString!, /no mail!{0,500}$/);
+  }
+});
+
+test('a worker sends signs of life only while a job runs', async t => {
+  const running = Promise.withResolvers<void>();
+  const { clock, server, sendJob } = await silentBroker(t, () => running.promise);
+  sendJob(1);
+  await clock.advance(10_000);
+  running.resolve();
+  await clock.advance(10_000);
+  assert.equal(server.got(PacketType.pingreq).length, 2);
+});
+
+test('a worker whose onError throws leaves the queue, and reports that error', async t => {
+  const client = new ReceivingClient(t);
+  const error = new Error('no log');
+  const fail = () => {
+    throw error;
+  };
+  const { closed } = await client.settled(workQueue(client.mqtt, 'jobs', fail, { onError: fail }));
+  await client.send('jobs/a', { properties: { userProperties: [['attempt', '1']] } });
+  assert.equal(client.last.got(PacketType.unsubscribe).length, 1);
+  assert.equal(await closed, error);
 });
