@@ -132,3 +132,11 @@ test('a wait that a hook reports after its answer does not stop the connect time
   await clock.advance(4000);
   equal(broker.metrics.connectTimeouts, 1);
 });
+
+test('packets behind a waiting CONNECT count as memory of its login', async () => {
+  const { broker, settle, dial } = queueing({ memoryBudgetBytes: 128 * 1024 ** 2 });
+  const early = Buffer.alloc(60_000, Buffer.of(0xc0, 0));
+  for (let n = 0; n < 140; n += 1) (await dial()).stream.write(early);
+  await settle();
+  ok(broker.metrics.connectsCut > 0);
+});

@@ -290,3 +290,18 @@ suite('takeover', () => {
     assert.deepEqual(calls, ['connect 4', 'disconnect 4 142', 'connect 5']);
   });
 });
+
+test('a session cannot be resumed even a millisecond after its expiry', async () => {
+  for (const awayMs of [999, 1001]) {
+    const { clock, connected, client } = testBroker();
+    const connect = {
+      clientId: 'lamp',
+      cleanStart: false,
+      properties: { sessionExpiryInterval: 1 },
+    };
+    await clock.advance(1);
+    (await connected(connect)).stream.destroy();
+    await clock.advance(awayMs);
+    assert.equal((await client().connect(connect)).sessionPresent, awayMs < 1000);
+  }
+});
