@@ -16,11 +16,14 @@ export interface ClusterConfig {
   readonly homes?: number | undefined;
   readonly standbys?: number | undefined;
   readonly rebalanceSeconds?: number | undefined;
+  readonly preloadSecondsMax?: number | undefined;
 }
 
 export const clusterHomesMax = 64;
 export const defaultStandbys = 2;
 export const defaultRebalanceSeconds = 60;
+/** With this wait, a whole stop fits into the 30 s that service managers allow. */
+export const defaultPreloadSecondsMax = 8;
 
 export interface Address {
   readonly host: string;

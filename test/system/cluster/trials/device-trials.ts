@@ -31,9 +31,13 @@ async function balanced(fleet: Fleet): Promise<void> {
   });
 }
 
-/** Starts a stopped node, and has it take a home back without the usual minute of waiting. */
+/**
+ * Starts a stopped node, and has it take a home back without the usual minute of waiting. Its next
+ * stop waits for the whole preload.
+ */
 async function bringBack(fleet: Fleet, machine: Machine): Promise<void> {
-  const serve = ['serve', '-c', 'godwit.toml', '--set', 'cluster.rebalanceSeconds=5'];
+  const settings = ['cluster.rebalanceSeconds=5', 'cluster.preloadSecondsMax=600'];
+  const serve = ['serve', '-c', 'godwit.toml', ...settings.flatMap(one => ['--set', one])];
   fleet.expectedProblem = /^cluster.rebalanceSeconds differs/;
   await fleet.enrol(machine, serve, /joining the cluster/);
   await balanced(fleet);

@@ -115,7 +115,7 @@ export class Failover {
           await sleep(clock, stepMs, stopping);
       }
     } finally {
-      await this.#preload.discard();
+      await this.#preload.discard('this node no longer keeps a copy');
     }
   }
 
@@ -247,7 +247,7 @@ export class Failover {
       isDiskSuspect = error !== lease.error;
       if (isDiskSuspect) alarms.setError('term', message);
     }
-    await this.#preload.discard();
+    await this.#preload.discard('the takeover has ended early');
     this.term = null;
     this.#copiedMs = clock.monotonicMs();
     const { checkpoint } = term;

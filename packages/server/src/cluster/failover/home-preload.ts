@@ -7,6 +7,7 @@ import type { HomeParts } from './node-parts.ts';
 
 /** A preload outlasts the last report that asks for it by this long, which covers the handover. */
 const keptMs = 10_000;
+const rebuilt = 'the copy is built anew';
 
 interface Running {
   readonly copy: DiskCopy;
@@ -46,16 +47,16 @@ export class HomePreload {
     const record = watch.seen?.record;
     if (clock.monotonicMs() > this.#wantedUntilMs || !folder.isComplete || record === undefined) {
       this.#hasFailed = false;
-      await this.discard();
-    } else if (copy !== null && !this.#fits(copy, record)) {
-      await this.discard();
-      if (isNamed && !this.#hasFailed) this.#begin(copy, record);
+      await this.discard(folder.isComplete ? 'the home is no longer meant for this node' : rebuilt);
+    } else if (copy !== null) {
+      await this.#discardIfOutdated(copy, record);
+      if (isNamed && !this.isRunning && !this.#hasFailed) this.#begin(copy, record);
     }
   }
 
   /** After the takeover: returns the preloaded start if it is still valid, or else a new start. */
   async startOn(disk: ReplicatedDisk, copy: DiskCopy, record: HomeRecord): Promise<HomeStart> {
-    if (!this.#fits(copy, record)) await this.discard();
+    await this.#discardIfOutdated(copy, record);
     const running = this.#running;
     this.#running = null;
     running?.disk.promote(disk);
@@ -63,20 +64,24 @@ export class HomePreload {
   }
 
   /** Ends the preload, if there is one, and waits until its server has closed. */
-  async discard(): Promise<void> {
+  async discard(reason: string): Promise<void> {
+    const { log, label } = this.#parts;
     const running = this.#running;
+    if (running === null) return;
     this.#running = null;
-    running?.disk.cancel();
-    await running?.start.server.catch(() => {});
+    log.info(`${label}the preloaded data is discarded`, { reason });
+    running.disk.cancel();
+    await running.start.server.catch(() => {});
   }
 
-  #fits(copy: DiskCopy, record: HomeRecord): boolean {
+  async #discardIfOutdated(copy: DiskCopy, record: HomeRecord): Promise<void> {
     const running = this.#running;
-    return (
-      running?.copy === copy &&
-      running.source === this.#parts.settings.source &&
-      (running.start.member !== null) === needsMesh(this.#parts, record)
-    );
+    if (running === null) return;
+    if (running.copy !== copy) await this.discard(rebuilt);
+    else if (running.source !== this.#parts.settings.source)
+      await this.discard('the configuration was reloaded');
+    else if ((running.start.member !== null) !== needsMesh(this.#parts, record))
+      await this.discard('the number of homes has changed');
   }
 
   #begin(copy: DiskCopy, record: HomeRecord): void {

@@ -5,7 +5,12 @@ import type { ShareMap } from '@godwit/broker';
 import { plannedMoves } from '@godwit/broker/internal';
 import { Serializer, sleep } from '@godwit/runtime';
 import { firstHomeKey } from '@godwit/storage-local/replicated';
-import { defaultRebalanceSeconds, defaultStandbys, ownZone } from '../../config/cluster-config.ts';
+import {
+  defaultPreloadSecondsMax,
+  defaultRebalanceSeconds,
+  defaultStandbys,
+  ownZone,
+} from '../../config/cluster-config.ts';
 import type { CutRequest } from '../membership/append-gate.ts';
 import { memoryLack } from '../membership/node-memory.ts';
 import { type Holdings, isPreloading, type NodeReport } from '../membership/peers.ts';
@@ -21,8 +26,6 @@ import { isLarge, Successors } from './successors.ts';
 const stepMs = 200;
 /** A stopping node waits this long for its homes to serve elsewhere. Service managers allow 30 s. */
 const handOverMs = 12_000;
-/** A stopping node's homes keep serving for up to this long while their successors preload them. */
-const preloadMs = 8_000;
 
 export class NodeHomes {
   readonly first: HomeSlot;
@@ -117,13 +120,8 @@ export class NodeHomes {
    * last, because the others must be running to keep the QoS 0 messages for its flows and streams.
    */
   async handOver(): Promise<void> {
-    const { clock } = this.#parts;
-    for (const endMs = clock.monotonicMs() + preloadMs; clock.monotonicMs() < endMs; ) {
-      this.#nameSuccessors();
-      if (!this.all.some(({ parts }) => this.#successors.isAwaited(parts.key))) break;
-      await sleep(clock, stepMs);
-    }
-    const untilMs = clock.monotonicMs() + handOverMs;
+    await this.#awaitPreloads();
+    const untilMs = this.#parts.clock.monotonicMs() + handOverMs;
     const others = this.all.filter(slot => slot !== this.first);
     await Promise.all(others.map(slot => slot.handOver(untilMs - handOverMs / 3)));
     await this.first.handOver(untilMs);
@@ -133,6 +131,22 @@ export class NodeHomes {
   async answer(text: string): Promise<string> {
     const { key, action }: CutRequest = JSON.parse(text);
     return JSON.stringify((await this.#slots.get(key)?.cut(action)) ?? null);
+  }
+
+  /** Lets the homes of a stopping node serve while their successors preload them. */
+  async #awaitPreloads(): Promise<void> {
+    const { clock, cluster, log } = this.#parts;
+    const { preloadSecondsMax = defaultPreloadSecondsMax } = cluster;
+    if (preloadSecondsMax === 0) return;
+    const endMs = clock.monotonicMs() + preloadSecondsMax * 1000;
+    while (clock.monotonicMs() < endMs) {
+      this.#nameSuccessors();
+      if (!this.all.some(({ parts }) => this.#successors.isAwaited(parts.key))) return;
+      await sleep(clock, stepMs);
+    }
+    log.warn('another node is still preloading a home, so its clients are away for longer', {
+      nextStep: 'next time, drain this node before the stop, or raise cluster.preloadSecondsMax',
+    });
   }
 
   async #followLayout(): Promise<void> {

@@ -1,8 +1,11 @@
 /** Planned moves of a home that is large enough for its next node to preload it. */
-import { deepEqual, equal } from 'node:assert/strict';
+import { deepEqual, equal, ok } from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { StandbyDisk } from '@godwit/storage-local/internal';
+import { Log } from '../../log/log.ts';
 import { TestCluster } from '../../testing/test-cluster.ts';
+import { HomePreload } from './home-preload.ts';
+import { HomeTerm } from './home-term.ts';
 
 const access = '[auth]\nallowAnonymous = "always"\n[[authenticators]]\ntype = "store"';
 const ids = ['ant', 'bee', 'cat', 'dog'];
@@ -35,6 +38,7 @@ async function expectMessage(cluster: TestCluster, node: string): Promise<void> 
 test('a drain begins a preload, which follows all changes and survives the death of the home', async t => {
   await using cluster = await TestCluster.start(access);
   const preloads = await fill(t, cluster);
+  const info = t.mock.method(Log.prototype, 'info');
   const { home, doors } = cluster;
   await cluster.api('PUT', '/drain', { node: home });
   await cluster.pass(5_000);
@@ -51,6 +55,12 @@ test('a drain begins a preload, which follows all changes and survives the death
   await cluster.kill(home);
   await expectMessage(cluster, doors[0]);
   deepEqual(preloads(), { finished: 1, cancelled: 2 });
+  deepEqual(
+    info.mock.calls.flatMap(({ arguments: [text, fields] }) =>
+      /discarded/.test(text) ? fields?.reason : [],
+    ),
+    ['the home is no longer meant for this node', 'the configuration was reloaded'],
+  );
   await cluster.until(() => doors.includes(cluster.home));
   for (const [name, exists] of [
     ['user-1', false],
@@ -77,3 +87,27 @@ test('a stop and the move back both wait for a preload', async t => {
   await expectMessage(cluster, home);
   equal(preloads().cancelled, 0);
 });
+
+for (const [setting, seconds, warnings] of [
+  ['', 8, 1],
+  ['preloadSecondsMax = 15', 15, 1],
+  ['preloadSecondsMax = 0', 0, 0],
+] as const) {
+  test(`a stopping node serves for ${seconds} s while a preload does not end`, async t => {
+    await using cluster = await TestCluster.start(`${setting}\n${access}`);
+    t.mock.getter(HomeTerm.prototype, 'items', () => 10_000);
+    t.mock.getter(HomePreload.prototype, 'state', () => 'loading');
+    const { home, doors, clock } = cluster;
+    const warn = t.mock.method(cluster.node(home).log, 'warn');
+    const client = await cluster.connect(doors[0], 'ant');
+    const startMs = clock.monotonicMs();
+    void cluster.node(home).close();
+    await cluster.until(() => client.isClosed);
+    const lateMs = clock.monotonicMs() - startMs - seconds * 1000;
+    ok(lateMs >= 0 && lateMs < 4_000, `${lateMs}`);
+    equal(
+      warn.mock.calls.filter(call => /still preloading/.test(call.arguments[0])).length,
+      warnings,
+    );
+  });
+}

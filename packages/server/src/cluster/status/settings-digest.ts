@@ -6,12 +6,12 @@ import { demandsThreads } from '../../config/checks/threads-rules.ts';
 import { type Config, defaultConfig } from '../../config/config.ts';
 import { configDiff } from '../../config/config-diff.ts';
 
-/** Keys that name a node's own addresses, folders and certificates. */
+/** Keys that name a node's own addresses, folders, certificates and time to stop. */
 const ownKeys = [
   /^log\./,
   /^storage\.dataDir$/,
   /^admin\.(host|port)$/,
-  /^cluster\.(node|zone|link|cert|key|servers|monitors|trustServers)$/,
+  /^cluster\.(node|zone|link|cert|key|servers|monitors|trustServers|preloadSecondsMax)$/,
   /^listeners\.\d+\.(host|port|fd|cert|key|ocspResponse|moreCertificates\..*)$/,
 ];
 const fileKey = /(\.file|File|\.ca|\.crl)$/;

@@ -3,6 +3,7 @@ import { boolean, integer, type Keys, list, path, text } from '@godwit/runtime/c
 import {
   type ClusterConfig,
   clusterHomesMax,
+  defaultPreloadSecondsMax,
   defaultRebalanceSeconds,
   defaultStandbys,
 } from '../cluster-config.ts';
@@ -87,5 +88,11 @@ export const clusterKeys: Keys<ClusterConfig> = {
     help:
       'How long this node must be healthy before busier nodes hand homes over to it; 0: never. ' +
       `Default: ${defaultRebalanceSeconds}.`,
+  },
+  preloadSecondsMax: {
+    type: integer(0, 600),
+    help:
+      'How long a stopping node keeps serving while other nodes preload its homes. ' +
+      `If you raise it, give your service manager as much more time for a stop. Default: ${defaultPreloadSecondsMax}.`,
   },
 };
