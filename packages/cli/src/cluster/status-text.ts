@@ -51,15 +51,19 @@ function zonesText({ zones }: ClusterStatus): string[] {
     table(rows, ['zone', 'nodes', 'if it is lost']),
     critical.length === 0
       ? 'The cluster survives the loss of any one zone.\n'
-      : `The cluster would not survive the loss of zone ${critical.join(' or ')}.\n`,
+      : `The cluster would not survive the loss of zone ${critical.join(' or ')}.\n` +
+        'To survive that, it needs three or more zones, each with fewer than half of the machines, and copies that are up to date.\n',
   ];
 }
 
-function problemsText({ problems, alarms }: ClusterStatus): string {
+function problemsText({ problems, alarms, zones }: ClusterStatus): string {
   // A node of an older version lists only the cluster's own problems.
   const entries = alarms?.map(entryOf) ?? problems.map(message => [message]);
   if (entries.length === 0) {
-    return 'No problems: the cluster survives the loss of any one node and any one log server.\n';
+    const caveat = zones?.some(({ risks }) => risks.length > 0)
+      ? ' That does not hold for a whole zone.'
+      : '';
+    return `No problems: the cluster survives the loss of any one node and any one log server.${caveat}\n`;
   }
   return table(
     entries.flat().map(line => ({ problems: line })),

@@ -15,7 +15,7 @@ import { memoryLack } from '../membership/node-memory.ts';
 import { isPreloading, type NodeReport } from '../membership/peers.ts';
 import { type HomesFacts, homesStatus } from './homes-status.ts';
 import { type HomeLogsFacts, type ReplicaStatus, replicaStatus } from './replica-status.ts';
-import { type ZoneFacts, zoneStatus } from './zone-status.ts';
+import { type ZoneFacts, zoneNotes, zoneStatus } from './zone-status.ts';
 
 export interface StatusFacts extends HomesFacts {
   readonly cluster: Pick<ClusterConfig, 'name' | 'node' | 'trustServers'> & Partial<ClusterConfig>;
@@ -93,6 +93,7 @@ export function clusterStatus(facts: StatusFacts): ClusterStatus {
     alarms,
     notes: [
       ...notesOf(reports),
+      ...zoneNotes(nodes),
       ...restartNotes(facts),
       ...(facts.leaving ?? []).map(one => `node ${one} is leaving`),
     ],

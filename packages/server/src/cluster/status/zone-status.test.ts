@@ -1,6 +1,6 @@
 import { deepEqual } from 'node:assert/strict';
 import { test } from 'node:test';
-import { type ZoneFacts, zoneStatus } from './zone-status.ts';
+import { type ZoneFacts, zoneNotes, zoneStatus } from './zone-status.ts';
 
 /** One home that runs on a1. The first letter of a machine's name is its zone. */
 const healthy = {
@@ -60,3 +60,13 @@ for (const [changes, expected] of [
     }
   });
 }
+
+test('a note names the nodes without a zone, but only if another node has one', () => {
+  const named = { name: 'a', link: 'one:1', zone: 'north' };
+  const unnamed = { name: 'b', link: 'Two:1', zone: 'two' };
+  const down = { name: 'c', link: null, zone: null };
+  deepEqual([zoneNotes([named, down]), zoneNotes([unnamed, down])], [[], []]);
+  deepEqual(zoneNotes([named, unnamed, down]), [
+    'a host without a named zone counts as a zone of its own, so set cluster.zone on b too',
+  ]);
+});

@@ -51,6 +51,17 @@ export function zoneStatus(facts: ZoneFacts): NonNullable<ClusterStatus['zones']
   });
 }
 
+/** Points out the nodes that have no named zone although others have one. */
+export function zoneNotes(nodes: ZoneFacts['nodes']): string[] {
+  const known = nodes.filter(({ link }) => link !== null);
+  const unnamed = known.filter(({ zone, link }) => zone === hostOf(link!).toLowerCase());
+  if (unnamed.length === 0 || unnamed.length === known.length) return [];
+  const names = unnamed.map(({ name }) => name).join(', ');
+  return [
+    `a host without a named zone counts as a zone of its own, so set cluster.zone on ${names} too`,
+  ];
+}
+
 /** A log server is in the zone of the node that runs it, or that has its name or its host. */
 function zoneOfServer({ name, url }: ServerState, { nodes, places }: ZoneFacts): string {
   const host = hostOf(new URL(url).host);

@@ -1,0 +1,26 @@
+import { doesNotMatch, match } from 'node:assert/strict';
+import { test } from 'node:test';
+import type { ClusterStatus } from '@godwit/admin';
+import { statusText } from './status-text.ts';
+
+const textOf = (zones: ClusterStatus['zones']) =>
+  statusText({
+    name: 'test',
+    node: 'a',
+    nodes: [],
+    servers: [],
+    problems: [],
+    zones,
+  } as unknown as ClusterStatus);
+const safe = { name: 'north', nodes: ['a', 'b'], risks: [] };
+
+test('the status of an older node has no zones', () => doesNotMatch(textOf(undefined), /zone/));
+
+test('a cluster that survives each zone says so', () =>
+  match(textOf([safe]), /north +a, b +the cluster goes on.*any one zone.*log server\.\n$/s));
+
+test('a critical zone gets all its risks and advice', () => {
+  const text = textOf([safe, { name: 'south', nodes: [], risks: ['first', 'second'] }]);
+  match(text, /south +- +first\n +second\n/);
+  match(text, /would not survive the loss of zone south\.\nTo survive.*not hold for a whole zone/s);
+});
