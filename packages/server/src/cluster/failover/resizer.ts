@@ -87,13 +87,13 @@ export class Resizer {
   /** Carries out an operator's command. Resolves when the share map wants `count` homes. */
   setHomes(count: number): Promise<void> {
     return this.#wishes.run(async () => {
-      await this.#resize(count);
+      await this.#resize(count, 'a command asked for it');
       await this.#parts.machines?.setHomes(count);
     });
   }
 
   /** Resolves when the share map wants `count` homes. The highest homes leave first. */
-  #resize(count: number): Promise<void> {
+  #resize(count: number, reason: string): Promise<void> {
     return this.#changes.run(async () => {
       const { shares, log } = this.#parts;
       const { dataId, hasShares } = this.#lease.record;
@@ -113,7 +113,7 @@ export class Resizer {
       };
       await setHomes(store, namesOf(count));
       await this.#lease.update({ hasShares: true });
-      log.info('the number of homes was set', { homes: count });
+      log.info('the number of homes was set', { homes: count, reason });
     });
   }
 
@@ -132,14 +132,15 @@ export class Resizer {
     const { homes } = cluster;
     if (homes === undefined || homes === this.#lease.record.configuredHomes) return;
     if (peers.reports.some(({ holdings }) => holdings?.configuredHomes !== homes)) return;
-    await this.#resize(homes);
+    await this.#resize(homes, 'cluster.homes has changed');
     await this.#lease.update({ configuredHomes: homes });
   }
 
   async #followMachines(): Promise<void> {
     const wanted = this.#parts.machines?.wantedHomes ?? null;
     const { homes, leaving } = this.#layout.map;
-    if (wanted !== null && wanted !== homes.length - leaving.length) await this.#resize(wanted);
+    if (wanted !== null && wanted !== homes.length - leaving.length)
+      await this.#resize(wanted, 'the machines or their threads.homes have changed');
   }
 
   /** Why the cluster cannot grow to `count` homes; null if it can. */
