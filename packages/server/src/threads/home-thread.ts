@@ -11,12 +11,12 @@ import type { LoadedConfig } from '../config/config-sources.ts';
 import { folderOf } from '../data/home-folders.ts';
 import { type HomeServer, startHome } from '../home/home-server.ts';
 import type { HomeRole, ServerHost } from '../home/server-host.ts';
-import { openLink, openPipe } from './pipe.ts';
+import { newPipe, openLink, openPipe } from './pipe.ts';
 
 export interface HomeParts extends Pick<ServerHost, 'front' | 'changeListeners'> {
   readonly number: number;
   readonly map: ShareMap;
-  /** Calls {@link Home.pipeForPeer} of another home. */
+  /** Calls {@link HomeThread.pipeForPeer} of another home. */
   dial(home: number): Promise<number>;
   onCreated?(server: Administered): Promise<void>;
 }
@@ -63,9 +63,7 @@ export class HomeThread {
   /** Returns the end of a new pipe at which this home expects another home. */
   async pipeForPeer(): Promise<number> {
     const { broker } = await this.#recovered.promise;
-    const [near, far] = socketPair();
-    broker.mesh!.accept(openPipe(near));
-    return far;
+    return newPipe(stream => broker.mesh!.accept(stream));
   }
 
   /** Returns the end of a new pipe at which this home expects a link with clients. */
