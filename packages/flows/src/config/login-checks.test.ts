@@ -19,6 +19,7 @@ test('a login that cannot work is a fault of the configuration', () => {
     ['s3://lake', oauth(), /^oauth: only a Kafka or HTTP/],
     ['s3://lake', { ...aws, passwordFile: 'f' }, /^identity: cannot be used with passwordFile/],
     ['kafka://me@k', oauth(), /^oauth: cannot be used with a login in the URL/],
+    ['https://:secret@h', oauth(), /^oauth: cannot be used with a login in the URL/],
     ['kafka://k', { ...aws, ...oauth() }, /^identity: cannot be used with oauth/],
     ['kafka://k?sasl=plain', oauth(), /^oauth: cannot be used with sasl=plain/],
     ['kafka://k?sasl=oauthbearer', {}, /^url: .* needs oauth or identity/],

@@ -47,3 +47,11 @@ test('a remote that refuses every credential causes one renewal in 5 s', async (
   await clock.advance(5000);
   assert.equal(await send(), 3);
 });
+
+test('after an outage, callers share one request to the issuer', async () => {
+  const { cache, clock, issuer } = setUp();
+  issuer.isSilent = true;
+  await Promise.all([assert.rejects(cache.get()), clock.advance(15_000)]);
+  issuer.isSilent = false;
+  assert.deepEqual(await Promise.all([cache.get(), cache.get()]), [2, 2]);
+});
