@@ -1,5 +1,8 @@
 import assert from 'node:assert/strict';
-import { test } from 'node:test';
+import { type TestContext, test } from 'node:test';
+import { type AdminClient, ApiError } from '../ctl/admin-client.ts';
+import { clientCommands } from '../ctl/client-commands.ts';
+import { reportCommands } from '../ctl/reports/report-commands.ts';
 import { ctlCommand } from './ctl.ts';
 
 test('the list of commands fits 80 columns', () => {
@@ -9,5 +12,64 @@ test('the list of commands fits 80 columns', () => {
   assert.deepEqual(
     help.split('\n').filter(line => line.length > 80),
     [],
+  );
+});
+
+/** Runs a command about `pump`. Without an answer, the API has only empty lists. */
+async function ctl(
+  t: TestContext,
+  name: string,
+  answers: Record<string, object>,
+  values = {},
+): Promise<string> {
+  const call = async (_method: string, path: string) => {
+    if (answers[path] instanceof Error) throw answers[path];
+    if (!answers[path] && /pump|message/.test(path)) throw new ApiError(404, 'not found');
+    return answers[path] ?? { items: [] };
+  };
+  const command = [...clientCommands, ...reportCommands].find(
+    ({ usage }) => usage.split(' ')[0] === name,
+  )!;
+  let output = '';
+  const write = process.stdout.write.bind(process.stdout);
+  // The test runner's own reports are bytes, and must pass.
+  const { mock } = t.mock.method(process.stdout, 'write', (text: string | Uint8Array) => {
+    if (typeof text !== 'string') return write(text);
+    output += text;
+    return true;
+  });
+  await command.run({ call } as AdminClient, ['pump'], values).finally(() => mock.restore());
+  return output;
+}
+
+const offline = (sinceMs: number | null) => ({
+  '/offline-clients': { items: [{ clientId: 'pump', sinceMs, reason: 'keep_alive' }] },
+});
+
+test('reports on a topic, a client and a user say what the API knows', async t => {
+  const online = { connection: { connectedSeconds: 60, remoteAddress: '::1' } };
+  const departed = { items: [{ count: 7, latest: [{ atMs: 0, reason: 'taken_over' }] }] };
+  for (const [name, answers, expected] of [
+    ['topic', {}, /^Nothing is retained.\n\nNobody subscribes/],
+    ['topic', { '/receivers': { items: [{ name: 'valve' }] } }, /Who gets it.*valve/s],
+    ['diagnose', offline(1000), /^Offline, without a session.*keep_alive/s],
+    ['diagnose', { ...offline(1000), '/departures': departed }, /1 of 7.*taken_over/s],
+    ['diagnose', { ...offline(1000), '/clients/pump': online }, /^Online for 1min, from ::1.*\n$/],
+    ['offline', offline(1000), /1970-01-01T00:00:01/],
+    ['recheck', { '/users/pump/recheck': { clients: 0, pending: 0 } }, /^No connected client/],
+    ['recheck', { '/users/pump/recheck': { clients: 3, pending: 1 } }, /2 of 3. The others keep/],
+  ] as const)
+    assert.match(await ctl(t, name, answers), expected);
+  for (const name of ['topic', 'diagnose'])
+    assert.deepEqual(JSON.parse(await ctl(t, name, offline(1000), { json: true })).refused, {
+      items: [],
+    });
+});
+
+test('a report fails for an unknown client, and for a request that the API refuses', async t => {
+  await assert.rejects(ctl(t, 'diagnose', offline(null)), /"pump" has no session/);
+  await assert.rejects(
+    ctl(t, 'topic', { '/retained/message': new ApiError(403, 'forbidden') }),
+    /forbidden/,
   );
 });

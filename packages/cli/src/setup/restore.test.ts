@@ -155,3 +155,24 @@ suite('backups of the installation', { skip }, () => {
     deepEqual(planFor(process.execPath, false).files, []);
   });
 });
+
+test('a backup by hand has the whole installation, or fails', { skip }, async t => {
+  const { site, key, file, run, data, backup } = await backedUp(t);
+  const copy = (from: string, ...args: string[]) =>
+    run(storeCommand(), 'backup', from, site.path('second'), '--replace', ...args);
+  const savedDataDir = async () =>
+    (await readInstallation(site.path('second'), async () => '')).dataDir;
+  await copy(backup, '-c', file);
+  equal(await savedDataDir(), data);
+  await copy(backup);
+  fs.renameSync(data, site.path('moved'));
+  await copy(site.path('moved'), '-c', file);
+  equal(await savedDataDir(), site.path('moved'));
+  await rejects(
+    copy(backup, '-c', site.write('bare.toml', '')),
+    /lacks storage.backup.installation/,
+  );
+  fs.rmSync(key);
+  fs.mkdirSync(key);
+  await rejects(copy(backup, '-c', file), /cannot save .*ca-key.pem/);
+});
