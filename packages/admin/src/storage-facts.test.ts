@@ -19,3 +19,9 @@ test('the disk alarm names its threshold', () => {
   const [{ message }] = storageAlarms({ ...data, damage: [], almostFullPercent: 20 });
   assert.match(message, /20% full.*256 MiB/);
 });
+
+test('a backup that lacks a file raises an alarm with the command that adds it', () => {
+  const backup = { folder: 'b', leftOut: ['key.pem'], error: undefined, overdueSince: undefined };
+  const [{ message, nextStep }] = storageAlarms({ ...data, damage: [], backup });
+  assert.match(`${message} ${nextStep}`, /lacks key.pem.*godwit setup --backup b/);
+});

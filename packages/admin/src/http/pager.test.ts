@@ -14,3 +14,22 @@ test('searches pause after a costly item, and a fifth search ends the oldest', a
   );
   deepEqual(await Promise.all(searches), [503, 3, 3, 3, 3]);
 });
+
+test('a walk pauses once in 5,000 items, and a search that is ended closes its list', async t => {
+  const defer = t.mock.fn(systemClock.defer);
+  const pager = new Pager({ ...systemClock, defer });
+  let closed = 0;
+  function* items() {
+    try {
+      yield* Array(12_000).fill(null);
+    } finally {
+      closed += 1;
+    }
+  }
+  const search = () =>
+    pager.page({ name: 'search', items, isSearch: true }, { limit: 1, offset: 0 });
+  await search();
+  deepEqual(defer.mock.callCount(), 2);
+  await Promise.allSettled(Array.from({ length: 5 }, search));
+  deepEqual(closed, 6);
+});

@@ -1,4 +1,4 @@
-import { deepEqual, equal } from 'node:assert/strict';
+import { deepEqual, equal, match } from 'node:assert/strict';
 import { test } from 'node:test';
 import { PacketType } from '@godwit/protocol';
 import { adminBench, json, post } from '../testing/admin-bench.ts';
@@ -79,4 +79,31 @@ test('an undo restores a message unless it has expired or its topic has a new va
     payloads.map(bytes => new TextDecoder().decode(bytes)),
     ['old', 'old', '', 'new'],
   );
+});
+
+test('a search finds text in topics and in payloads, in any case', async t => {
+  const { broker, call } = await adminBench(t);
+  for (const [topic, payload] of [
+    ['Hall', 'x'],
+    ['lamp', 'the HALL'],
+    ['shed', 'x'],
+  ])
+    broker.publish(topic, payload, { retain: true });
+  const { items } = await json(await call('/api/v1/retained?find=hAll'));
+  deepEqual(items.map(({ topic }: { topic: string }) => topic).sort(), ['Hall', 'lamp']);
+});
+
+test('a removal skips absent topics, copies properties, and is audited like its undo', async t => {
+  const { broker, call, audit } = await adminBench(t);
+  broker.publish('lamp', 'x', {
+    retain: true,
+    properties: { correlationData: Uint8Array.of(0, 255) },
+  });
+  const remove = () => call('/api/v1/retained/remove', post({ topics: ['lamp', 'absent'] }));
+  const { removed, copies } = await json(await remove());
+  deepEqual([removed, copies[0].properties], [1, { correlationData: 'AP8=' }]);
+  await call('/api/v1/retained/restore', post({ copies }));
+  match(JSON.stringify(audit), /"lamp","absent".*"lamp"/);
+  broker.publishDurably = () => Promise.reject(new Error('the disk has failed'));
+  equal((await remove()).ok, false, 'the answer waits for the storage');
 });

@@ -11,6 +11,7 @@ import type { AdminSystem } from '../admin-system.ts';
 export interface AdminBench {
   readonly broker: Broker;
   readonly admin: AdminServer;
+  readonly system: AdminSystem;
   readonly audit: object[];
   client(clientId: string): Promise<RawClient>;
   call(path: string, init?: RequestInit): Promise<Response>;
@@ -63,6 +64,7 @@ export async function adminBench(
   return {
     broker,
     admin,
+    system,
     audit,
     async client(clientId) {
       const client = new RawClient(network.connect('broker'), onRealTime);
