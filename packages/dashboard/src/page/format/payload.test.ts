@@ -1,6 +1,6 @@
 import { equal, match } from 'node:assert/strict';
 import { suite, test } from 'node:test';
-import { longPayload, shortPayload } from './payload.ts';
+import { longPayload, shortPayload, toBase64 } from './payload.ts';
 
 const bytes = (text: string): Uint8Array => new TextEncoder().encode(text);
 
@@ -24,4 +24,15 @@ suite('payloads', () => {
     const shown = longPayload(bytes(`a${'ü'.repeat(40_000)}`));
     match(shown, /^aü+\n… 14465 bytes more$/);
   });
+});
+
+test('a preview names a picture, and begins near the searched text', () => {
+  for (const text of ['GIF89a and its pixels', btoa('GIF89a and its pixels')])
+    equal(shortPayload(bytes(text)), 'GIF picture');
+  match(shortPayload(bytes(`${'x'.repeat(1000)}Hall`), 'hALL'), /^…x+Hall$/);
+});
+
+test('a long payload is encoded whole', () => {
+  const payload = Buffer.alloc(20_000, 'äbc!');
+  equal(toBase64(payload), payload.toString('base64'));
 });
