@@ -20,3 +20,16 @@ test('nothing is wrong with the first seeds', async () => {
     assert.deepEqual(faults, [], `seed ${seed}, ${steps} steps`);
   }
 });
+
+test("a cluster's node takes over a running home, and a crashed home from a preloaded copy", async () => {
+  const expected = [/takeover, the old/, /preload\n(?:(?!.*boot$).*\n)*?.*ready$/m];
+  let trace = '';
+  const print = (line: string): void => {
+    trace += `${line}\n`;
+  };
+  for (let seed = 1; !expected.every(event => event.test(trace)); seed += 1) {
+    assert(seed <= 30, 'not within 30 seeds');
+    const { faults } = await simulate({ seed, steps, switches: ['takeovers', 'crashes'], print });
+    assert.deepEqual(faults, [], `seed ${seed}`);
+  }
+});
