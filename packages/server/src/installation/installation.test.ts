@@ -1,12 +1,13 @@
 import { deepEqual, equal, match, ok, rejects } from 'node:assert/strict';
-import { appendFileSync, mkdirSync, readFileSync, rmSync, truncateSync } from 'node:fs';
+import fs, { appendFileSync, mkdirSync, readFileSync, rmSync, truncateSync } from 'node:fs';
 import { type TestContext, test } from 'node:test';
 import { Fixture } from '@godwit/testkit/fixture';
 import { readConfig } from '../config/load-config.ts';
-import { namedFiles } from './find-files.ts';
+import { replaceBuiltin } from '../testing/replace-builtin.ts';
+import { namedFiles, unitsOf } from './find-files.ts';
 import { findBackup, readInstallation } from './installation.ts';
 import { newRecoveryKey } from './recovery-key.ts';
-import { saveInstallation } from './save-installation.ts';
+import { rootCopiesText, saveInstallation } from './save-installation.ts';
 
 async function installed(t: TestContext, publicKey = 'plain') {
   const site = new Fixture(t);
@@ -92,3 +93,45 @@ test('an installation has the files in use, the edited ones, their imports, and 
   const file = site.write('godwit.toml', "acl.mosquittoFile = '@/new-rules'");
   deepEqual(new Set(namedFiles(file, inUse)), new Set([file, ...expected]));
 });
+
+for (const [what, denied, isChanged, isSaved] of [
+  ['an unreadable file', 'readFileSync', false, true],
+  ['a file in a closed folder', 'statSync', true, true],
+  ['an unreadable file that has changed', 'readFileSync', true, false],
+] as const) {
+  test(`the copy from setup ${isSaved ? 'replaces' : 'does not replace'} ${what}`, async t => {
+    const { publicKey, recoveryKey } = await newRecoveryKey();
+    const { site, save, read } = await installed(t, publicKey);
+    const key = site.path('ca-key.pem');
+    site.write('backup-copies.json', await rootCopiesText(site.path('godwit.toml'), publicKey));
+    if (isChanged) fs.utimesSync(key, 1, 1);
+    const original: (path: string, options: never) => unknown = fs[denied];
+    replaceBuiltin(site, fs, {
+      [denied](path: string, options: never) {
+        if (path === key) throw Object.assign(new Error('denied'), { code: 'EACCES' });
+        return original(path, options);
+      },
+    });
+    match((await save()).join(), isSaved ? /^$/ : /ca-key\.pem .*has no current copy/);
+    const saved = (await read(recoveryKey)).files.find(({ path }) => path === key);
+    equal(saved?.content, isSaved ? btoa('the key of the authority') : undefined);
+  });
+}
+
+test('a backup fails if the drive stores other bytes than it was given', async t => {
+  const { site, save } = await installed(t);
+  replaceBuiltin(site, fs.promises, { readFile: async () => Buffer.from('garbled') });
+  await rejects(save(), /the drive has changed/);
+});
+
+test('only the configuration of the service has units, and only under systemd', t => {
+  let hasSystemd = true;
+  replaceBuiltin(new Fixture(t), fs, { existsSync: () => hasSystemd });
+  deepEqual(unitsOf('/etc/godwit/godwit.toml'), ['godwit.service', 'godwit.socket']);
+  deepEqual(unitsOf('/etc/other/godwit.toml'), []);
+  hasSystemd = false;
+  deepEqual(unitsOf('/etc/godwit/godwit.toml'), []);
+});
+
+test('a setting that is no public key is refused', t =>
+  rejects(installed(t, 'AGE-SECRET-KEY-1'), /is neither "plain" nor a public key/));
