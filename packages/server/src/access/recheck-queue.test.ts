@@ -49,3 +49,20 @@ test('a failed source is tried once a second, and all rechecks follow when it is
   await clock.advance(2000);
   deepEqual([asked.length, queue.hasFailed(0)], [50, false]);
 });
+
+test('urgent items do not starve the others, and one timer serves all', async () => {
+  const { clock, asked, queue } = filled(50);
+  await clock.advance(100);
+  asked.length = 0;
+  for (let item = 100; item < 150; item += 1) void queue.add(item, true);
+  equal(clock.timerCount, 1);
+  await clock.advance(100);
+  deepEqual([asked.length, asked.filter(item => item < 100).length], [10, 5]);
+});
+
+test('a closed queue starts nothing when a running recheck ends', async () => {
+  const { clock, asked, queue } = filled(10);
+  queue.close();
+  await clock.advance(5000);
+  deepEqual([asked.length, clock.timerCount], [4, 0]);
+});

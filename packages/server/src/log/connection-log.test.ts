@@ -110,3 +110,20 @@ test('names a refused topic', async () => {
   const [{ msg, clientId, topic }] = lines;
   assert.deepEqual([msg, clientId, topic], ['refused to publish', 'script', 'cellar\r']);
 });
+
+for (const [facts, isLogged] of [
+  [{ cause: 'bad_credentials' }, true],
+  [{ cause: 'not_authorized' }, true],
+  [{ cause: 'bad_credentials', logins: [] }, false],
+  [{ cause: 'not_authorized', rulePlace: null }, false],
+  [{ cause: 'protocol' }, false],
+  [{ cause: 'handshake' }, false],
+  [{ cause: 'not_authorized', client: { clientId: '' } }, false],
+] as const) {
+  test(`${isLogged ? 'logs' : 'omits'} a refused CONNECT with ${JSON.stringify(facts)}`, async () => {
+    const { broker, lines, close } = await world();
+    broker.refusals.onEnd!({ kind: 'connect', client: { clientId: 'meter' }, ...facts } as never);
+    await close();
+    assert.equal(lines.length, Number(isLogged));
+  });
+}
