@@ -2,12 +2,15 @@ import { deepEqual, equal, throws } from 'node:assert/strict';
 import { test } from 'node:test';
 import { divideMemory, machineBytes, wholeMachineBytes } from '@godwit/runtime/memory';
 import { Fixture } from '@godwit/testkit/fixture';
+import { threadsIssues } from '../config/checks/threads-rules.ts';
 import type { ClusterConfig } from '../config/cluster-config.ts';
 import { ConfigError } from '../config/config-error.ts';
 import { doorCount } from '../config/door-count.ts';
 import { loadConfig } from '../config/load-config.ts';
+import { reservedBytes } from '../home/reserved-memory.ts';
 import { MachineView } from './machine/machine-view.ts';
 import type { Members } from './machine/members.ts';
+import { memoryReader, readProcessMemory } from './membership/node-memory.ts';
 import { settingsDigest } from './status/settings-digest.ts';
 import { memoryParts, takeMemory } from './threads/memory-part.ts';
 import { changesOf, checked, resultOf } from './threads/slot-messages.ts';
@@ -74,4 +77,33 @@ test('threads send each other only changes, and all issues of a configuration', 
   const error = new ConfigError([{ place: 'godwit.toml:1', message: 'unknown key' }]);
   const sent = structuredClone(await checked(Promise.reject(error)));
   throws(() => resultOf(sent), error);
+});
+
+test('threads.homes is not listed before the cluster has formed, and yields to cluster.homes', async t => {
+  const current = { isFormed: false, machines: [{ server: 'a', state: 'member' }], removed: [] };
+  const list = { current, change: t.mock.fn() };
+  await new MachineView(cluster, 'a', list as never, null!, 4).listHomes();
+  equal(list.change.mock.callCount(), 0);
+  equal(new MachineView({ ...cluster, homes: 2 }, 'a', list as never, null!, 1).wantedHomes, null);
+});
+
+test('only a node with threads reserves memory for standbys, and may outgrow one heap', async () => {
+  for (const [homes, standbyBytes, heapBytes] of [
+    [1, 0, readProcessMemory().limit.heapBytes],
+    [2, 64 * mib, wholeMachineBytes()],
+  ]) {
+    const config = await loadConfig({ set: [`threads.homes=${homes}`, 'threads.doors=0'] });
+    equal(reservedBytes({ ...config, cluster }) - reservedBytes(config), standbyBytes);
+    equal(memoryReader(config)().limit.heapBytes, heapBytes);
+  }
+});
+
+test('a limit that is too small to divide is accepted in a cluster', async () => {
+  const config = await loadConfig({ set: ['threads.homes=4'] });
+  const single = { ...config, limits: { ...config.limits, connectionsMax: 3 } };
+  const node = { ...single, cluster: { ...cluster, servers: ['nats://one:4222'] } };
+  deepEqual(
+    [single, node].map(one => threadsIssues(one, 'threads').length),
+    [1, 0],
+  );
 });

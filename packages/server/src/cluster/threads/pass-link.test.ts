@@ -110,3 +110,51 @@ test('a thread tries to link to a home until the home leaves the directory', asy
   await clock.advance(1_000);
   deepEqual(asked, ['old', 'new', 'new']);
 });
+
+/** Passes a link of node b to `home`, whose end of the pipe nobody reads yet. */
+async function passToIdleHome() {
+  const clock = new VirtualClock();
+  const pair = () => memoryPair(call => clock.defer(call));
+  const [[sender, recorder], [node, accepted], [pipe, home]] = [pair(), pair(), pair()];
+  const hello = { cluster: 'plant', node: 'b' };
+  new Link(sender, clock, { onStream() {}, onClose() {} }, { hello });
+  recorder.open({ ...quiet, onData: chunk => node.write(Buffer.from(chunk)) });
+  node.open(quiet);
+  passLink(accepted, { cluster: { ...cluster, cert: undefined }, clock }, async () => pipe);
+  await clock.advance(1);
+  sender.destroy();
+  return { clock, node, accepted, pipe, home };
+}
+
+test('a slow home slows the other node down, and then gets all its bytes', async () => {
+  const { clock, node, pipe, home } = await passToIdleHome();
+  node.write(Buffer.alloc(1024 ** 2));
+  await clock.advance(1);
+  equal(pipe.bufferedBytes < 128 * 1024, true);
+  home.open(quiet);
+  await clock.advance(1);
+  deepEqual([node.bufferedBytes, pipe.bufferedBytes], [0, 0]);
+});
+
+test('the pipe to a hanging home is closed a second after its link', async t => {
+  const { clock, accepted, pipe } = await passToIdleHome();
+  const { mock } = t.mock.method(pipe, 'destroy');
+  accepted.destroy();
+  await clock.advance(999);
+  equal(mock.callCount(), 0);
+  await clock.advance(1);
+  equal(mock.callCount(), 1);
+});
+
+test('a thread follows a home to its new address', () => {
+  let links = 0;
+  const pipeTo = () => new Promise<number>(() => (links += 1));
+  const context = { cluster, clock: new VirtualClock(), counters: new NodeCounters() };
+  const homes = new HomeLinks(context, pipeTo, () => {});
+  for (const link of ['old', 'new', 'new'])
+    homes.follow({
+      ...emptyDirectory,
+      homes: [{ home: '1', key: '1', node: 'a', link, isServing: true }],
+    });
+  equal(links, 2);
+});
