@@ -190,6 +190,8 @@ class MemoryStream implements ByteStream {
     this.#blocks = [];
     this.#bufferedBytes = 0;
     this.#defer(() => {
+      // Whoever keeps a closed end must not keep the owner of the other end in memory.
+      this.#peer = this;
       for (const { done } of blocks) done?.();
       this.#handlers?.onClose(error);
     });

@@ -155,8 +155,10 @@ export class HomeTerm implements HomeRoute {
   }
 
   dial(): ByteStream {
-    const [near, far] = memoryPair(call => this.#parts.clock.defer(call));
-    this.#accept(far, peerEntrance, {}, this.#parts.cluster.node);
+    const { clock, cluster } = this.#parts;
+    // The other home keeps its end after this term, so that end must not refer to the term.
+    const [near, far] = memoryPair(clock.defer.bind(clock));
+    this.#accept(far, peerEntrance, {}, cluster.node);
     return near;
   }
 
