@@ -29,7 +29,7 @@ const batchMs = 3_000;
 const retryMs = 100;
 /** Longer than an election of the log servers, which takes 4 to 9 s. */
 const totalTimeoutMs = 12_000;
-/** A process that was frozen for longer than its patience still asks again. */
+/** A process that was frozen for longer than `totalTimeoutMs` still asks again. */
 const attemptsMin = 4;
 /** An append may wait for the servers to pass it to each other at this rate, in bytes per ms. */
 const replicationRateMin = 128;

@@ -44,7 +44,7 @@ export interface GateOptions {
 export interface GateAttempt {
   /** True once nobody waits for the result. Abandoned work is never started. */
   isAbandoned(): boolean;
-  /** The client's last login was wrong. Such clients share a turn apart from their source's others. */
+  /** The client's last login was wrong. Each source has a separate queue for such clients. */
   readonly wasWrong?: boolean;
   /** Called when the work has to wait for its turn. */
   onWait?(): void;
@@ -201,7 +201,7 @@ export class Gate {
     for (const from of this.#turns) this.#noteLength(from);
   }
 
-  /** The error for a waiter who has given up, which also ends the order of arrival. */
+  /** Returns an error if the waiter has given up, and then switches the gate to random order. */
   #lateness({ sinceMs, attempt }: Waiter): Error | undefined {
     const isLate = attempt?.isAbandoned() || this.#clock.monotonicMs() - sinceMs >= this.#waitMs;
     if (!isLate) return undefined;

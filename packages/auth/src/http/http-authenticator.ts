@@ -24,7 +24,7 @@ export interface HttpOptions extends CacheOptions {
   readonly bearerToken?: string | undefined;
   /** Upper bound on concurrent requests; 16 by default. */
   readonly requestsMax?: number | undefined;
-  /** Upper bound on clients that wait for a request slot. Default: none. */
+  /** Upper bound on clients that wait for a request slot. Default: unlimited. */
   readonly waitingMax?: number | undefined;
   /** Request timeout in milliseconds. Default: 5,000. */
   readonly timeoutMs?: number | undefined;

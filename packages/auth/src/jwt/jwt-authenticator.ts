@@ -204,7 +204,7 @@ export class JwtAuthenticator implements Authenticator {
   }
 }
 
-/** Looks the token's key up ahead, so that a slow issuer occupies no turn. The check gets any error. */
+/** Fetches the key first, so a slow issuer blocks no check. The returned getter rethrows errors. */
 async function prefetched(token: string, key: JwtKey['key']): Promise<JWTVerifyGetKey> {
   if (typeof key !== 'function') return () => key;
   const found = (async () =>

@@ -35,7 +35,7 @@ export interface LdapOptions extends DirectoryOptions {
   readonly groupAttribute?: string | undefined;
   /** Upper bound on concurrent checks; 8 by default. */
   readonly checksMax?: number | undefined;
-  /** Upper bound on clients that wait for a check. Default: none. */
+  /** Upper bound on clients that wait for a check. Default: unlimited. */
   readonly waitingMax?: number | undefined;
 }
 

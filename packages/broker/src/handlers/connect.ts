@@ -147,7 +147,7 @@ export class ConnectHandler {
       : this.#auth.onConnect(connection, packet, method, http);
   }
 
-  /** Refuses a client. Unless the cause has been noted, admission has decided. */
+  /** Refuses a client. If no cause is noted yet, the detail names the ban, limit or load. */
   #refuse(connection: Connection, reasonCode: number): void {
     const { bans } = this.#context.admission;
     connection.refuseFor(admissionDetail(connection, reasonCode, bans), reasonCode);

@@ -24,7 +24,7 @@ export interface RetainedWalk {
 export interface RemoteWalk extends RetainedWalk {
   /** Resolves when the first messages are at hand, or after a short time. */
   prefetch(): Promise<void>;
-  /** All homes have answered, and no message is left. A search on a lone home does not say. */
+  /** All homes have answered, and no message is left. Undefined if this home is alone. */
   readonly isEmpty?: boolean;
 }
 

@@ -9,7 +9,7 @@ export interface ClientDepartures {
   readonly latest: readonly Pick<Departure, 'atMs' | 'reason' | 'remoteAddress'>[];
 }
 
-/** One more client evicts the client that left longest ago. */
+/** Upper bound on remembered clients. At the limit, the one that left first is evicted. */
 const clientsMax = 1000;
 const latestMax = 5;
 /** Clients with a longer identifier are not remembered. */

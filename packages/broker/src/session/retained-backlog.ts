@@ -19,7 +19,7 @@ interface Held {
   readonly message: Message;
   readonly retain: boolean;
   readonly identifiers: Uint8Array | null;
-  /** The message is due once this many have left the queue, counted like its `added`. */
+  /** The held message is due when the queue's `added` minus its length reaches this number. */
   readonly after: number;
 }
 

@@ -31,7 +31,7 @@ export interface Schedule {
 
 const dropIn = '/etc/systemd/system/godwit.service.d/godwit-setup-backup.conf';
 
-/** Asks only if the service was asked for too, so that a command with flags needs no further flag. */
+/** Plans the backups. With `--service` or `--no-service` it never prompts, which suits scripts. */
 export async function planSchedule(
   { configFile }: SetupPlace,
   flags: SetupFlags,

@@ -42,7 +42,7 @@ let parts = 1;
 /** Makes the brokers of this thread plan with one of `count` equal parts of the memory. */
 export function divideMemory(count: number): void {
   parts = count;
-  // A thread that takes no part any more, such as one that ends, leaves the sum.
+  // A thread that no longer shares the memory, as at its end, removes its use from the total.
   if (count === 1) updateTotal(0);
 }
 

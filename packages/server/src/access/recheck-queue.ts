@@ -13,7 +13,7 @@ const retryMs = 1000;
 interface RecheckWork<Item> {
   /** Resolves with false if the source has failed. Never rejects. */
   run(item: Item): Promise<boolean>;
-  /** False for an item that needs no recheck any more. Urgent items are not asked about. */
+  /** False for an item that needs no recheck any more. Not called for urgent items. */
   isWanted(item: Item): boolean;
 }
 

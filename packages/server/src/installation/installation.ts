@@ -20,7 +20,7 @@ export interface SavedFile extends SavedEntry {
   readonly modifiedSeconds: number;
   /** The content in base64. */
   readonly content: string;
-  /** The content is the copy that setup has made, which is encrypted by itself. */
+  /** The content is setup's copy of a file of root, and has its own layer of encryption. */
   readonly isCopy?: boolean | undefined;
 }
 

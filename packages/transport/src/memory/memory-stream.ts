@@ -190,7 +190,7 @@ class MemoryStream implements ByteStream {
     this.#blocks = [];
     this.#bufferedBytes = 0;
     this.#defer(() => {
-      // Whoever keeps a closed end must not keep the owner of the other end in memory.
+      // Drop the peer, so that a closed stream does not keep the peer's owner in memory.
       this.#peer = this;
       for (const { done } of blocks) done?.();
       this.#handlers?.onClose(error);

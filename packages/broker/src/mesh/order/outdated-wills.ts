@@ -15,7 +15,7 @@ type Answer = [awaySinceUs: number, writes: [topic: string, timeUs: number][]];
 export class OutdatedWills {
   readonly #table: PeerTable;
   readonly #requests: Requests;
-  /** By home: when it was asked for the last answer that came. */
+  /** For each home, the mesh time of the last request that it has answered. */
   readonly #askedAtUs = new Map<string, number>();
   /** The last time at which this home held no will; 0 if it has held some since its start. */
   #idleAtUs = 0;
@@ -31,7 +31,7 @@ export class OutdatedWills {
     });
   }
 
-  /** Asks all reachable homes, if this home holds a will. Never rejects. */
+  /** Discards the held wills that a write on a linked home has outdated. Never rejects. */
   async discard(): Promise<void> {
     const { context, settings, time, linked } = this.#table;
     if (!context.durability?.heldWills.size) this.#idleAtUs = time.nowUs();

@@ -45,7 +45,7 @@ export class RetainedOrder {
     void this.wills.discard();
   }
 
-  /** Acts on all that this home remembers, before it stops. */
+  /** Sends the pending repeats and discards outdated wills, before this home stops. */
   finish(): Promise<unknown> {
     return Promise.all([this.repeats.finish(), this.wills.discard()]);
   }

@@ -66,7 +66,7 @@ export class RetainedRepeats {
     for (const topic of this.#topics) if (!this.#delivered.get(topic)) this.#topics.delete(topic);
   }
 
-  /** Makes the open repeats now, before sessions leave this home. It does not wait long. */
+  /** Sends the pending repeats before sessions leave. Waits at most a third of a lease. */
   async finish(): Promise<void> {
     const { settings, timers } = this.#table;
     if (this.#topics.size === 0) return;
@@ -171,7 +171,7 @@ export class RetainedRepeats {
     );
   }
 
-  /** Undefined if the topic lacks a value for another reason, such as expiry. */
+  /** The empty message that deleted the topic; undefined unless a recent write deleted it. */
   #deletionOf(topic: string): Message | undefined {
     const write = this.#kept.get(topic);
     if (write?.digest !== noValue) return undefined;
@@ -190,7 +190,7 @@ export class RetainedRepeats {
     for (const subscription of router.route(bytes, topicStart, topicEnd).subscriptions) {
       const { receiver } = subscription;
       if (!(receiver instanceof Session && this.#table.owns(receiver.clientId))) continue;
-      // A value that was read from the disk names no publisher, so it may be any client's own.
+      // A value without a publisher, such as an imported one, may be any client's own.
       const mayBeOwn = publisher === '' || publisher === receiver.clientId;
       const terms = mayBeOwn ? withoutNoLocal(subscription) : subscription;
       if (terms === null) continue;

@@ -80,9 +80,9 @@ export interface Envelope {
   publisher?: string;
   /** When another broker accepted it, by the calendar. Readers get this time, whatever its age. */
   atMs?: number | undefined;
-  /** When the sender accepted it, in mesh time. Only messages whose order may need it have it. */
+  /** When the sender accepted the message, in mesh time; absent if its order needs no time. */
   timeUs?: number | undefined;
-  /** It is a held will, whose client had gone by this mesh time. */
+  /** For a held will, the mesh time by which its client had gone. */
   goneUs?: number | undefined;
 }
 

@@ -18,7 +18,7 @@ import type { HomeParts } from './node-parts.ts';
 import type { TakeoverReason } from './takeover-reason.ts';
 
 const stepMs = 100;
-/** While the home serves, a standby on a thread reads this rarely: threads share no reads or writes. */
+/** Poll interval of a serving home's standby thread. It is long because threads share no I/O. */
 const restMs = 500;
 /** A node that is draining, has a wrong clock or failed its last term lets the others go first. */
 const holdBackMs = 3_000;

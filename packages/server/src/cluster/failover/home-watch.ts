@@ -16,7 +16,7 @@ import { firstHome } from '../membership/share-log.ts';
 import { isolatedMs, type TakeoverReason, takeoverReason } from './takeover-reason.ts';
 
 const pollMs = 150;
-/** A home's own thread reads the record of a serving home about once for each renewal. */
+/** A home's own thread polls a serving home's record about once per lease renewal. */
 const threadPollMs = 450;
 /** A node that is linked to a home and cannot take it over reads its record this rarely. */
 const idlePollMs = 2_000;
