@@ -150,6 +150,26 @@ test('hashes that name their kind, such as Django’s, work beside plain passwor
   }
 });
 
+test('a hash of an unknown kind is no plain password, but a password may look odd', async () => {
+  const isAllowed = async (password: string) =>
+    (await signIn([{ password_hash: password }], [], { algorithm: 'plain', password })).verdict ===
+    'allow';
+  const kinds = [
+    '$1$salt$',
+    '$5$salt$',
+    '$y$j9T$',
+    '$P$',
+    '{SSHA}',
+    'argon2$argon2id$',
+    'bcrypt_sha256$',
+    'scrypt:32768:8:1$',
+  ];
+  for (const kind of kinds)
+    deepEqual([kind, await isAllowed(kind + 'A'.repeat(28))], [kind, false]);
+  for (const odd of ['$ecret$', 'pa$$word', '{mine}1', 'a$long-password-from-a-generator'])
+    deepEqual([odd, await isAllowed(odd)], [odd, true]);
+});
+
 test('a row that cannot be read exactly keeps its client out, and the cause is named', async () => {
   for (const [users, row, cause] of [
     [[{}, {}], {}, /returns 2 rows/],

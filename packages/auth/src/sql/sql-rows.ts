@@ -15,6 +15,8 @@ const groupsMax = 1000;
 const djangoHash = /^pbkdf2_(sha\d+)\$(\d+)\$([^$]+)\$([^$]+)$/;
 /** The beginnings of hashes that name their kind. Such a text never counts as a plain password. */
 const namedHash = /^(\$(2.|[67]|argon2\w+|(sha|pbkdf2)[\w-]+)|PBKDF2|pbkdf2_\w+|SCRAM-[\w-]+)\$/;
+/** Hashes of crypt, LDAP and Python's frameworks that we cannot check. They are no passwords either. */
+const foreignHash = /^(\$[\w-]+\$|\{[\w.-]+\}|(argon2|[bs]crypt\w*|pbkdf2|md5|sha\d+)[$:])\S{22}/;
 const permissions = { allow: 'allow', deny: 'deny' };
 const actions = {
   publish: ['publish'],
@@ -47,7 +49,7 @@ export function userOfRows(rows: readonly SqlRow[], algorithm: string | undefine
 
 function userOfHash(column: string, salt: string, algorithm = ''): Omit<User, 'groups'> {
   const text = column.trim();
-  if (weakAlgorithm.test(algorithm) && !namedHash.test(text))
+  if (weakAlgorithm.test(algorithm) && !namedHash.test(text) && !foreignHash.test(text))
     return { ...weakCheck(column, salt, algorithm), scram: null };
   const [, digest, count, ownSalt, key] = djangoHash.exec(text) ?? [];
   const hash =
