@@ -69,12 +69,18 @@ test('a value discards only the held wills of other clients that had gone before
     const metrics = { willsOutdated: 0 };
     const wills = new HeldWills({ wheel, metrics, clock: { monotonicMs: () => 10 } } as never);
     wills.graceMs = 1000;
-    for (const clientId of ['lamp', 'back'])
+    for (const clientId of ['lamp', 'back', 'event'])
       wills[how](
-        { client: { clientId }, will: { topic: 't' }, delaySeconds: 0, discard() {} } as never,
+        {
+          client: { clientId },
+          will: { topic: 't', retain: clientId !== 'event' },
+          delaySeconds: 0,
+          discard() {},
+        } as never,
         0,
       );
     wills.cancel('back');
+    wills.cancel('event');
     for (const _ of [1, 2]) wills.onRetained('t', publisher, atMs, isAfterLastRun);
     deepEqual([metrics.willsOutdated, wills.size, timers.size], [count, 1 - count, 1 - count]);
   }

@@ -2,8 +2,8 @@
  * Wills of clients that lost their connection through no fault of their own: the broker stopped or
  * died, or a cluster moved them. Each will waits for a grace period, so that a client that
  * reconnects in time is not reported as gone. Its record stays that of a connected client, so the
- * next broker holds it again. A newer retained value on its topic discards a held will, because
- * the client may be back under another identifier.
+ * next broker holds it again. A newer retained value on its topic discards a held will with RETAIN,
+ * because the client may be back under another identifier.
  */
 import type { Metrics } from '../metrics/metrics.ts';
 import type { PendingWill, WillContext } from '../session/will.ts';
@@ -31,7 +31,7 @@ class Hold extends Deadline {
 export class HeldWills {
   readonly #context: HoldContext;
   readonly #byClientId = new Map<string, Hold>();
-  /** Most topics have a single will, which needs no set. */
+  /** The wills with RETAIN. Most topics have a single one, which needs no set. */
   readonly #byTopic = new Map<string, Hold | Set<Hold>>();
   /** The `goneAtMs` of the will that is being routed, or was routed last. */
   routedGoneAtMs: number | null = null;
@@ -63,9 +63,7 @@ export class HeldWills {
     const hold = new Hold(will, this.#onDue);
     this.cancel(will.client.clientId);
     this.#byClientId.set(will.client.clientId, hold);
-    const others = this.#byTopic.get(will.will.topic);
-    const all = others instanceof Hold ? new Set([others]) : others;
-    this.#byTopic.set(will.will.topic, all?.add(hold) ?? hold);
+    if (will.will.retain) this.#addByTopic(hold);
     will.goneAtMs ??= this.#context.clock.monotonicMs();
     this.#context.wheel.set(hold, this.graceMs);
     return true;
@@ -104,15 +102,22 @@ export class HeldWills {
     this.#take(clientId)?.publish();
   }
 
+  #addByTopic(hold: Hold): void {
+    const { topic } = hold.will.will;
+    const others = this.#byTopic.get(topic);
+    const all = others instanceof Hold ? new Set([others]) : others;
+    this.#byTopic.set(topic, all?.add(hold) ?? hold);
+  }
+
   #take(clientId: string): PendingWill | undefined {
     const hold = this.#byClientId.get(clientId);
     if (hold === undefined) return undefined;
     this.#context.wheel.clear(hold);
     this.#byClientId.delete(clientId);
-    const { topic } = hold.will.will;
+    const { topic, retain } = hold.will.will;
     const all = this.#byTopic.get(topic);
     if (all instanceof Set && all.size > 1) all.delete(hold);
-    else this.#byTopic.delete(topic);
+    else if (retain) this.#byTopic.delete(topic);
     return hold.will;
   }
 

@@ -253,3 +253,35 @@ test('a will that is due while its home is starting is published after the start
   await world.clock.advance(3000);
   deepEqual(await textsAt(monitor), ['offline']);
 });
+
+for (const home of homes) {
+  test(`a held will without RETAIN is published after a value from home ${home}`, async () => {
+    const { world, topic, monitor, will, setOnline } = await lamp(1, 5000);
+    const event = { ...will, payload: Buffer.from('gone'), retain: false };
+    await world.connected(world.keyOn('a', 'second'), { will: event });
+    await world.clock.advance(100);
+    world.crash('a');
+    await world.heal();
+    await setOnline(home);
+    await world.clock.advance(8000);
+    deepEqual(await textsAt(monitor), ['online', 'gone']);
+    deepEqual(await retainedOf(world, topic), ['online']);
+  });
+}
+
+test('a held will that another home has dropped is not sent to its shared group again', async () => {
+  const { world, topic, setOnline } = await lamp(1, 5000);
+  const worker = await world.connected(world.keyOn('b', 'worker'));
+  await subscribe(worker, `$share/g/${topic}`, { qos: 1 });
+  await subscribe(await world.connected(world.keyOn('b', 'display')), topic);
+  world.crash('a');
+  await world.heal();
+  await world.clock.advance(4500);
+  world.silence('a');
+  await setOnline('b');
+  await world.clock.advance(1800);
+  world.endSilence();
+  await world.clock.advance(5000);
+  equal(world.brokers.get('a')!.metrics.willsPublished, 1);
+  deepEqual(await textsAt(worker), ['online']);
+});

@@ -64,9 +64,9 @@ export class RetainedOrder {
     if (isDelivered) this.#onDelivered(topic, write, false);
   }
 
-  /** Whether a peer's message is a held will whose topic has got a value since its client left. */
-  isOutdatedWill({ topic, publisher }: Message, { goneUs }: Envelope): boolean {
-    if (goneUs === undefined) return false;
+  /** Whether a peer's message is a held will that would replace a value from after its client left. */
+  isOutdatedWill({ topic, publisher, retain }: Message, { goneUs }: Envelope): boolean {
+    if (goneUs === undefined || !retain) return false;
     return [this.#kept.get(topic), this.#delivered.get(topic)].some(
       write => write && write.timeUs > goneUs && !write.isWill && write.publisher !== publisher,
     );

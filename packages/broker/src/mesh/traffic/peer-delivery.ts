@@ -223,6 +223,8 @@ export class PeerDelivery {
       envelope.groups?.some(([, , copyNumber]) => copyNumber !== undefined) === true;
     const message = isAged || hasCopies ? this.#message.copy() : this.#message;
     message.account = envelope.keep ?? 0;
+    // Even a message that is dropped here is noted, or its sender would take it for lost.
+    if (hasCopies) this.#noteCopies(from, message, envelope);
     if (this.#order.isOutdatedWill(message, envelope)) return undefined;
     const isNewest = message.retain && this.#order.onArrived(message, from.name, envelope, ageMs);
     const isKept = isNewest && !(envelope.ifRoom && this.#givesUp(message));
@@ -231,7 +233,7 @@ export class PeerDelivery {
     if (ageMs < 1000 || !message.isExpiredInQueue(clock.steadyMs())) {
       if (envelope.plain && message.retain) this.#handlers.onLive(message, from.name, ageMs);
       if (envelope.plain) this.#offerPlain(message, route);
-      if (envelope !== plainOnly) this.#offerGroups(from, message, route, envelope);
+      if (envelope !== plainOnly) this.#offerGroups(message, route, envelope);
     } else if (envelope.except === undefined) metrics.messagesDroppedExpired += 1;
     if (isKept) this.#keep(message);
     const sender = lane === Lane.stored ? from.durable : null;
@@ -277,19 +279,19 @@ export class PeerDelivery {
     queueGate.isForced = false;
   }
 
-  #offerGroups(
-    from: Peer,
-    message: Message,
-    route: Route,
-    { groups = [], except, hops = 0 }: Envelope,
-  ): void {
-    for (const [filter, number, copyNumber] of groups) {
+  #noteCopies({ name: from }: Peer, message: Message, { groups = [] }: Envelope): void {
+    for (const [filter, member, number] of groups) {
+      if (number === undefined) continue;
+      this.#copies.add(
+        { message, filter, from, number },
+        this.#local.chosen(filter, member)?.receiver,
+      );
+    }
+  }
+
+  #offerGroups(message: Message, route: Route, { groups = [], except, hops = 0 }: Envelope): void {
+    for (const [filter, number] of groups) {
       const member = this.#local.chosen(filter, number);
-      if (copyNumber !== undefined)
-        this.#copies.add(
-          { message, filter, from: from.name, number: copyNumber },
-          member?.receiver,
-        );
       if (member?.receiver.isReady && member.receiver.take(message, member)) continue;
       this.#forwarder.place(message, filter, null, hops + 1);
     }
