@@ -120,3 +120,27 @@ test('a value keeps its place when one read of the disk frees several stored mes
   read.resolve(bytes);
   deepEqual(await textsAt(back), ['first', 'flush', 'value', 'job']);
 });
+
+for (const cause of ['the disk', 'a smaller window']) {
+  test(`a value follows a resend that waits for ${cause}`, async () => {
+    const world = await meshWorld(['a']);
+    const panel = await world.lasting('panel');
+    await subscribe(panel, 'pump/#');
+    const service = await world.connected('service');
+    await published(service, 'pump/0', 'first');
+    await published(service, 'pump/1', 'old', { retain });
+    panel.stream.destroy();
+    await world.clock.settle();
+    const { accepts } = world.engines.get('a')!;
+    const [, [at, { bytes }]] = accepts.held;
+    const read = Promise.withResolvers<Uint8Array>();
+    if (cause === 'the disk') accepts.coming.set(at, read.promise);
+    const properties = { sessionExpiryInterval: 60, receiveMaximum: cause === 'the disk' ? 9 : 1 };
+    const back = await world.lasting('panel', { properties });
+    service.send(publishOf('pump/1', 'new', { retain }));
+    service.send(publishOf('pump/2', 'other'));
+    await published(service, 'pump/1', 'last', { retain });
+    read.resolve(bytes);
+    deepEqual(await textsAt(back), ['first', 'other', 'old', 'new', 'last']);
+  });
+}

@@ -38,6 +38,7 @@ export class RetainedBacklog {
   /** The held messages, oldest first, and the newest of each topic; null while there are none. */
   #held: { readonly list: Fifo<Held>; readonly newest: Map<string, Held> } | null = null;
   #bytes = 0;
+  #isResending = false;
 
   /** @param end for a restored queue, its `added` after the last retained message */
   constructor(session: Owner, all: QueuedRetained, end = 0) {
@@ -60,12 +61,27 @@ export class RetainedBacklog {
     this.#end = this.#session.queue.added;
   }
 
+  /** Starts to hold every retained QoS 0 message, because the topics of a resend are unknown. */
+  beforeResend(): void {
+    this.#isResending = true;
+  }
+
+  /** Call this when the queue has resent as many messages as the client's window takes. */
+  afterResend(): void {
+    if (!this.#isResending) return;
+    const session = this.#session;
+    // A window that is smaller than the last connection's takes only a part of the resend.
+    this.#isResending = session.inflightMessages > session.inflightMax && !session.outbound.hasRoom;
+    this.sendDue();
+  }
+
   /** Takes a QoS 0 message of a connected client. @returns false if it is to be sent now */
   hold(message: Message, retain: boolean, identifiers: Uint8Array | null): boolean {
     const follows =
       message.retain && this.#end > this.#removed && this.#all.hasSince(this.#since, message);
-    if (!follows && !this.#held?.newest.has(message.topic)) return false;
-    const after = follows ? this.#end : this.#held!.newest.get(message.topic)!.after;
+    const previous = this.#held?.newest.get(message.topic);
+    if (!follows && previous === undefined && !(message.retain && this.#isResending)) return false;
+    const after = follows ? this.#end : (previous?.after ?? 0);
     const bytes = messageBytes + message.size;
     while (!this.#hasRoomFor(bytes)) {
       if (this.#held === null) return false;
@@ -85,6 +101,7 @@ export class RetainedBacklog {
   /** Sends the held messages whose retained messages have left the queue. */
   sendDue(): void {
     while (
+      !this.#isResending &&
       this.#session.outlet !== null &&
       this.#held !== null &&
       this.#held.list.at(0)!.after <= this.#removed

@@ -86,7 +86,7 @@ export class Session extends Deadline implements SharedReceiver, QueueOwner {
   #expiry: QueueExpiry | null;
   /** Null unless a will has had to wait in the queue. */
   #wills: WillBacklog | null;
-  /** Null until a retained message has had to wait in the queue. */
+  /** Null until a retained message has had to wait in the queue, or any message is resent. */
   #retainedBacklog: RetainedBacklog | null;
   /** The last alarm since the queue was empty. */
   queueAlarm: QueueAlarm['level'] | null;
@@ -341,10 +341,7 @@ export class Session extends Deadline implements SharedReceiver, QueueOwner {
       if (!message.retain) return this.queue.take(message, qos, retain, identifiers, groupFilter);
       const { added, length } = this.queue;
       const outcome = this.queue.take(message, qos, retain, identifiers, groupFilter);
-      if (this.queue.added > added) {
-        this.#retainedBacklog ??= new RetainedBacklog(this, this.context.sessions.queuedRetained);
-        this.#retainedBacklog.add(message, added - length);
-      }
+      if (this.queue.added > added) this.#backlog().add(message, added - length);
       return outcome;
     }
     if ((outlet === null || this.#isCatchingUp) && this.#queuesQos0()) {
@@ -379,6 +376,11 @@ export class Session extends Deadline implements SharedReceiver, QueueOwner {
     const number = this.context.sessions.queuedWills.add(publisher, topic);
     if (!this.#hasQueuedWills()) this.#wills = new WillBacklog(queue, number);
     this.#wills!.extend();
+  }
+
+  #backlog(): RetainedBacklog {
+    this.#retainedBacklog ??= new RetainedBacklog(this, this.context.sessions.queuedRetained);
+    return this.#retainedBacklog;
   }
 
   sendHeld(): void {
@@ -472,6 +474,7 @@ export class Session extends Deadline implements SharedReceiver, QueueOwner {
     this.outlet = outlet;
     this.#isCatchingUp = this.context.queueQos0;
     this.#outbound?.reset(this.inflightMax);
+    if (this.inflightMessages > 0) this.#backlog().beforeResend();
     // Only 5.0 has a Receive Maximum. Older clients are slowed down by their `DiskBacklog`.
     this.#receiveMaximum = outlet.isMqtt5 ? limits.receiveMaximum : 0x3fff_ffff;
     this.#inbound?.reset(this.#receiveMaximum);
@@ -492,8 +495,10 @@ export class Session extends Deadline implements SharedReceiver, QueueOwner {
   /** Continues resending and sending, after an acknowledgement or a reconnect. */
   advance(): void {
     const { outlet } = this;
-    if (outlet === null || this.#holds > 0) return;
-    if (this.inflightMessages === 0 || this.queue.resend(outlet)) this.pump();
+    if (outlet === null) return;
+    if (this.inflightMessages > 0 && (this.#holds > 0 || !this.queue.resend(outlet))) return;
+    this.#retainedBacklog?.afterResend();
+    this.pump();
   }
 
   /** Delays sending until the acknowledgements of the previous connection are durable. */
