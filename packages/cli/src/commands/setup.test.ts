@@ -262,6 +262,9 @@ test('a new configuration gets the backups that are asked for, or keeps the old 
   match(machine.output, /Connected to a trial broker/);
   equal(await folderAfter('--no-service'), backups);
   equal(await folderAfter('--no-service', '--no-backup'), undefined);
+  fs.appendFileSync(configFile, `[storage.backup]\nfolder = "${backups}"\nkeep = 3\n`);
+  await folderAfter('--no-service');
+  deepEqual(backupTableIn(read(configFile)), { folder: backups, keep: 3 });
 });
 
 const shared = new Fixture({ after });

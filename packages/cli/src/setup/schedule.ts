@@ -42,12 +42,14 @@ export async function planSchedule(
   const question = 'Folder for daily backups, best on another disk (empty for none):';
   const given =
     flags.backup ??
-    (installation && old.folder) ??
+    old.folder ??
     (flags.service === undefined && (await ask('--backup or --no-backup', question)));
   if (!given && flags.backupSecrets) throw new UsageError('--backup-secrets needs --backup FOLDER');
   if (!given) return undefined;
   const table = { ...old, folder: resolve(expandHome(given)) };
-  const secrets = flags.backupSecrets ?? (installation === 'plain' ? 'plain' : 'encrypted');
+  const staysDataOnly = flags.backup === undefined && old.folder && !installation;
+  const usual = installation === 'plain' ? 'plain' : 'encrypted';
+  const secrets = flags.backupSecrets ?? (staysDataOnly ? 'none' : usual);
   if (secrets === 'none') return { table };
   if (secrets === 'plain') return { table: { ...table, installation: 'plain' } };
   if (installation?.startsWith('age1')) return { table: { ...table, installation } };
