@@ -109,3 +109,24 @@ suite('backups', { skip: skipWithoutRoot(), concurrency: 2, timeout: 900_000 }, 
     }
   });
 });
+
+test('data below the default directory is restored, though the package has put its own there', {
+  skip: skipWithoutRoot(),
+  timeout: 900_000,
+}, async t => {
+  const files = new Fixture(t).folder;
+  buildPackage(files);
+  const options = { files, nspawn: [diskAt(t, '/backup')] };
+  await using old = await BootedMachine.boot(options);
+  await old.run(`${install}; systemctl stop godwit; rm -rf /var/lib/godwit
+    printf '\\n[storage]\\ndataDir = "/var/lib/godwit/data"\\n' >> /etc/godwit/godwit.toml
+    systemctl start godwit; mosquitto_pub -q 1 -r -t valve -m open
+    godwit setup --backup /backup/godwit --backup-secrets plain`);
+  await old.until('ls /var/lib/godwit/data/godwit.json /backup/godwit/godwit-0*/backup.json');
+  await old.stop('SIGKILL');
+
+  await using fresh = await BootedMachine.boot(options);
+  await fresh.run(`${install}; systemctl start godwit`);
+  match(await fresh.run('godwit setup --restore /backup/godwit --yes --replace'), /move +\/var/);
+  equal(await fresh.run('mosquitto_sub -t valve -C 1 -W 60'), 'open\n');
+});

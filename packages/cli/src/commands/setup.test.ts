@@ -391,3 +391,43 @@ suite('what a restore leaves alone', { skip }, () => {
     deepEqual([machine.systemd.running.size, machine.ownerOf(configFile)], [0, undefined]);
   });
 });
+
+suite('a restore below a default directory that has other data', { skip }, () => {
+  const users = '/var/lib/godwit/site/users';
+  const files = [savedFile(users, 'saved')];
+  function usedMachine(t: TestContext): Machine {
+    const machine = new Machine(t);
+    machine.put('/var/lib/godwit/godwit.json', '{}');
+    machine.put(users, 'other');
+    return machine;
+  }
+
+  test('the restored files do not move aside with the directory', async t => {
+    const restore = withBackup(usedMachine(t), { files, backupFolder: dirname(users) });
+    const [, to] = /move +\S+ to (\S+)/.exec(await restore('--yes', '--replace'))!;
+    deepEqual([read(users), read(`${to}/site/users`)], ['saved', 'other']);
+  });
+
+  test('the data directory is planned as new, even if a link has its name', async t => {
+    const machine = usedMachine(t);
+    const dataDir = '/var/lib/godwit/data';
+    fs.symlinkSync(shared.path('data'), dataDir);
+    await rejects(withBackup(machine, { dataDir })(), /nothing was written/);
+    match(machine.output, /move .* \/var\/lib\/godwit\/\n/s);
+    match(machine.output, /create .* \/var\/lib\/godwit\/data\/ \(the data/);
+  });
+
+  test('a failure brings the directory back', async t => {
+    const machine = usedMachine(t);
+    fs.symlinkSync(machine.folder, machine.path('data.godwit-new'));
+    await rejects(withBackup(machine, { files })('--yes', '--replace'), /undone/);
+    deepEqual([read(users), fs.readdirSync(machine.path('var/lib'))], ['other', ['godwit']]);
+  });
+
+  test('a backup inside the directory is refused', async t => {
+    const machine = usedMachine(t);
+    withBackup(machine);
+    renameSync(machine.path('backup'), '/var/lib/godwit/backup');
+    await rejects(machine.setup('--restore', '/var/lib/godwit/backup'), /move the backup/);
+  });
+});

@@ -43,49 +43,65 @@ export function planRestore(saved: Installation, flags: SetupFlags): RestorePlan
   const configFile = here(saved.configFile);
   const dataDir = realPath(here(saved.dataDir));
   const place = { isService, root, folder: dirname(configFile), configFile, dataDir };
+  const isInTheWay =
+    isLive(place) &&
+    !saved.isCluster &&
+    isDataDir(serviceDataDir) &&
+    realPath(serviceDataDir) !== dataDir;
+  const isMoved = (path: string): boolean => isInTheWay && isInDefaultDir(path);
+  // The links in the default directory move aside with it, so they must not be followed.
+  const real = (path: string): string => (isMoved(path) ? path : realPath(path));
+  const exists = (path: string): boolean => !isMoved(real(path)) && existsSync(path);
   const files = saved.files
     .filter(file => (isService ? hasItsProgram(file) : !file.path.startsWith('/etc/systemd/')))
     .toSorted((a, b) => Number(a.path === saved.configFile) - Number(b.path === saved.configFile))
     .map(file => ({
       ...withLocalOwner(file, place),
-      path: join(realPath(dirname(here(file.path))), basename(file.path)),
+      path: join(real(dirname(here(file.path))), basename(file.path)),
       mode: file.mode & 0o777,
     }));
-  const known = new Map(saved.folders.map(one => [realPath(here(one.path)), one]));
+  const known = new Map(saved.folders.map(one => [real(here(one.path)), one]));
   const folderAt = (path: string): SavedEntry =>
     withLocalOwner({ owner: 'root', group: 'root', mode: 0o755, ...known.get(path), path }, place);
-  const data = saved.isCluster ? undefined : folderAt(dataDir);
+  const data = saved.isCluster ? undefined : folderAt(real(here(saved.dataDir)));
   const above = new Set([...files, ...(data ? [data] : [])].flatMap(one => foldersAbove(one.path)));
-  const isInTheWay =
-    isLive(place) && data && isDataDir(serviceDataDir) && realPath(serviceDataDir) !== dataDir;
   return {
     ...place,
+    dataDir: data?.path ?? dataDir,
     folders: [...above]
-      .filter(path => !existsSync(path))
+      .filter(path => !exists(path))
       .sort()
       .map(folderAt),
     files,
     data,
     defaultDataMovesTo: isInTheWay ? `${serviceDataDir}.${systemClock.wallMs()}` : undefined,
     backupFolder:
-      isLive(place) && existsSync(saved.backupFolder) ? realPath(saved.backupFolder) : undefined,
+      isLive(place) && exists(saved.backupFolder) ? realPath(saved.backupFolder) : undefined,
     units: isService ? saved.units : [],
   };
+}
+
+/** Whether a path is the service's default data directory, or lies below it. */
+export function isInDefaultDir(path: string): boolean {
+  const real = join(realPath(dirname(serviceDataDir)), basename(serviceDataDir));
+  return [serviceDataDir, real].some(folder => `${path}/`.startsWith(`${folder}/`));
 }
 
 export function stepsOf(plan: RestorePlan): Step[] {
   const { data, defaultDataMovesTo, backupFolder, units } = plan;
   const steps: Step[] = [];
   const add = (action: Step['action'], text: string): void => void steps.push({ action, text });
+  const isMoved = ({ path }: SavedEntry) => defaultDataMovesTo && isInDefaultDir(path);
+  if (defaultDataMovesTo) add('move', `${serviceDataDir} to ${defaultDataMovesTo}`);
   for (const folder of plan.folders) add('create', `${entryText(folder)}/`);
-  for (const file of plan.files) add(actionFor(file), entryText(file));
+  for (const file of plan.files) add(isMoved(file) ? 'create' : actionFor(file), entryText(file));
   if (data) {
     const isUsed =
+      !isMoved(data) &&
       existsSync(data.path) &&
       readdirSync(data.path).some(name => !/^(lost\+found|lock(\.holder|-journal)?)$/.test(name));
     add(isUsed ? 'replace' : 'create', `${entryText(data)}/ (the data)`);
   }
-  if (defaultDataMovesTo) add('move', `${serviceDataDir} to ${defaultDataMovesTo}`);
   if (backupFolder) add('chown', `the backups in ${backupFolder}, to the user godwit`);
   if (plan.isService) {
     add('service', `add the user godwit if it is missing, and give ${plan.folder} its group`);

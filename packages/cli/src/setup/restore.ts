@@ -35,9 +35,10 @@ import { runProgram } from '../run-program.ts';
 import { loadAsUser, serviceDataDir } from '../service-user/check-as-user.ts';
 import { type FileAccess, replaceFile } from '../service-user/ownership.ts';
 import { isRoot, type ServiceUser } from '../service-user/service-user.ts';
+import { realPath } from '../service-user/unit-issues.ts';
 import { UsageError } from '../usage-error.ts';
 import type { SetupFlags } from './plan.ts';
-import { planRestore, type RestorePlan, stepsOf } from './restore-plan.ts';
+import { isInDefaultDir, planRestore, type RestorePlan, stepsOf } from './restore-plan.ts';
 import { Rollback, withRollback } from './rollback.ts';
 import { handOverBackups } from './schedule.ts';
 import {
@@ -62,6 +63,10 @@ export async function restoreInstallation(folder: string, flags: SetupFlags): Pr
   });
   const plan = planRestore(saved, flags);
   if (plan.isService) checkService(plan);
+  if (plan.defaultDataMovesTo && [backup, realPath(backup)].some(isInDefaultDir))
+    throw new UsageError(
+      `${backup} is in ${serviceDataDir}, which has other data and must move aside; move the backup elsewhere first`,
+    );
   say(`Restoring ${backup} takes these steps:`);
   const steps = stepsOf(plan);
   for (const { action, text } of steps) say(`  ${action.padEnd(8)}${text}`);
@@ -71,7 +76,6 @@ export async function restoreInstallation(folder: string, flags: SetupFlags): Pr
     flags,
   );
   const user = await withRollback(rollback => write(plan, backup, rollback));
-  if (plan.defaultDataMovesTo) renameSync(serviceDataDir, plan.defaultDataMovesTo);
   if (plan.backupFolder) handOverBackups(plan.backupFolder, user!);
   if (saved.isCluster) {
     say("Restored the files of a cluster's machine, but no data. The broker is not started.");
@@ -105,6 +109,7 @@ async function write(
     if (plan.units.includes('godwit.socket')) disableUnit('godwit.socket', rollback);
     stopService();
   }
+  if (plan.defaultDataMovesTo) moveDefaultDir(plan.defaultDataMovesTo, rollback);
   if (plan.isService) mkdirSync(plan.folder, { recursive: true });
   const user = plan.isService ? createServiceUser(plan) : undefined;
   for (const folder of folders) makeFolder(folder, root);
@@ -117,6 +122,15 @@ async function write(
     await withProgress('restoring', restoreStore(data.path, backup, true));
   }
   return user;
+}
+
+/** Call this before anything is restored, because files and data may belong below that directory. */
+function moveDefaultDir(to: string, rollback: Rollback): void {
+  renameSync(serviceDataDir, to);
+  rollback.add(() => {
+    rmSync(serviceDataDir, { recursive: true, force: true });
+    renameSync(to, serviceDataDir);
+  });
 }
 
 async function start(
