@@ -1,6 +1,7 @@
 /** Names for Godwit's own packages. They may change in any release. */
 export { accessWarnings } from './config/access-warnings.ts';
 export { writeBackup } from './data/backup.ts';
+export { finishBackup } from './data/data-folder.ts';
 export { hasInstallation } from './data/installation-note.ts';
 export { needsTrueTime } from './data/needs-true-time.ts';
 export { accounts } from './installation/accounts.ts';

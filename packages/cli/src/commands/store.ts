@@ -114,7 +114,8 @@ export function storeCommand(): CliCommand {
 async function backup(folder: string, target: string, values: Values): Promise<number> {
   const { since, replace, config } = values;
   if (replace && config === undefined) {
-    const { hasInstallation } = await import('@godwit/server/internal');
+    const { finishBackup, hasInstallation } = await import('@godwit/server/internal');
+    for (const one of [folder, target]) await finishBackup(one);
     if (hasInstallation(target) && !hasInstallation(folder))
       throw new Error(
         `${target} has a configuration and keys that would be lost; add --config FILE`,

@@ -176,3 +176,11 @@ test('a backup by hand has the whole installation, or fails', { skip }, async t 
   fs.mkdirSync(key);
   await rejects(copy(backup, '-c', file), /cannot save .*ca-key.pem/);
 });
+
+test('an interrupted backup keeps its installation too', { skip }, async t => {
+  const { site, run, data, backup } = await backedUp(t);
+  const target = site.path('interrupted');
+  fs.cpSync(backup, join(target, 'import.moving'), { recursive: true });
+  site.write('interrupted/import.unfinished', '');
+  await rejects(run(storeCommand(), 'backup', data, target, '--replace'), /add --config/);
+});
