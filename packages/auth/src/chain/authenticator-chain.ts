@@ -49,6 +49,8 @@ export interface ChainDecision {
   readonly answer: true | Welcome | ConnectRefusal;
   /** Each authenticator's verdict, in order. The last verdict decided. */
   readonly steps: readonly ChainStep[];
+  /** The authenticator that has accepted the client. Its name may not be unique in the chain. */
+  readonly acceptedBy?: Authenticator;
 }
 
 interface Decoy {
@@ -122,7 +124,7 @@ export class AuthenticatorChain {
         );
         if (verdict.verdict === 'allow') {
           steps.push({ authenticator: name, verdict: 'allow', ...because('known', {}) });
-          return { answer: welcome(name, verdict), steps };
+          return { answer: welcome(name, verdict), steps, acceptedBy: link.authenticator };
         }
         const { why, code, facts } = verdict;
         steps.push({

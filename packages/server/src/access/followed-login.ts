@@ -2,6 +2,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import { Identity, identityOf, type Revision, type Verdict } from '@godwit/auth';
 import type { ClientInfo } from '@godwit/broker';
+import type { LoginOrigin } from './login-origins.ts';
 
 interface Rights extends Revision {
   readonly groups: readonly string[];
@@ -24,6 +25,8 @@ export class FollowedLogin {
   /** The user name in CONNECT. */
   readonly loginName: string | undefined;
   readonly source: string;
+  /** The authenticator that has accepted the login. */
+  readonly origin: LoginOrigin;
   /** The sequence number of the question whose answer is in force. */
   sequence: number;
   /** The wait that refused requests share while a recheck is pending; null once it has timed out. */
@@ -41,6 +44,7 @@ export class FollowedLogin {
   constructor(
     client: ClientInfo,
     loginName: string | undefined,
+    origin: LoginOrigin,
     sequence: number,
     events: LoginEvents,
   ) {
@@ -48,6 +52,7 @@ export class FollowedLogin {
     this.client = client;
     this.loginName = loginName;
     this.source = source;
+    this.origin = origin;
     this.sequence = sequence;
     this.#events = events;
     this.#rights = { rules, groups, newAttributes: attributes };

@@ -21,6 +21,7 @@ class Site {
   /** The clients of each reauthorization. */
   readonly visits: string[][] = [];
   readonly lines: string[] = [];
+  readonly first: Json;
   answer: () => unknown = () => ({ verdict: 'allow' });
 
   constructor(config: object = {}) {
@@ -35,7 +36,8 @@ class Site {
     };
     const write = (...record: unknown[]) => this.lines.push(JSON.stringify(record));
     const log: Json = { has: () => true, info: write, warn: write };
-    this.rechecks.use([this.source(config)]);
+    this.first = this.source(config);
+    this.rechecks.use([this.first]);
     this.rechecks.start(() => broker, { log, metrics: new ServerMetrics() });
   }
 
@@ -48,9 +50,12 @@ class Site {
     return { authenticator: { name, recheck, forget }, config: { query: 'q', ...config } };
   }
 
-  async connect(name: string) {
+  async connect(name: string, { authenticator } = this.first) {
     const request: Json = { clientId: name, username: name, listener: 'plant' };
-    const decision: Json = { answer: { reasonCode: 0, identity: new Identity({ source: 'sql' }) } };
+    const decision: Json = {
+      answer: { reasonCode: 0, identity: new Identity({ source: 'sql' }) },
+      acceptedBy: authenticator,
+    };
     const { answer }: Json = await this.rechecks.follow(request, decision);
     this.clients.set(name, { ...request, identity: answer.identity });
     return FollowedLogin.of(this.clients.get(name))!;
@@ -58,17 +63,21 @@ class Site {
 }
 
 test('only an accepted login of a source that can be asked is followed', async () => {
-  const { rechecks } = new Site();
+  const { rechecks, first } = new Site();
   for (const answer of [
     true,
     { reasonCode: 0 },
     { reasonCode: 0, identity: { source: 'sql' } },
-    { reasonCode: 0, identity: new Identity({ source: 'jwt' }) },
     { reasonCode: 0x86, identity: new Identity({ source: 'sql' }) },
   ]) {
-    const decision: Json = { answer };
+    const decision: Json = { answer, acceptedBy: first.authenticator };
     equal(await rechecks.follow({} as Json, decision), decision);
   }
+  const jwt: Json = { authenticator: { name: 'jwt' }, config: {} };
+  rechecks.use([jwt]);
+  const answer = { reasonCode: 0, identity: new Identity({ source: 'jwt' }) };
+  const decision: Json = { answer, acceptedBy: jwt.authenticator };
+  equal(await rechecks.follow({} as Json, decision), decision);
 });
 
 test('each interval reauthorizes the changed clients together, and no others', async () => {
@@ -126,21 +135,47 @@ test('the answer to an earlier question does not replace the answer to a later o
   deepEqual(ada.identity().groups, ['guests']);
 });
 
-test("the first authenticator of the client's listener that knows the user decides", async () => {
+test('only the authenticator that accepted a login is asked, also after reloads', async () => {
   const site = new Site();
-  const ada = await site.connect('ada');
-  const sources = [
-    site.source({}, () => denial, 'ldap'),
-    site.source({ listeners: ['office'] }, () => denial),
-    site.source({}, () => ({ verdict: 'ignore' })),
-    site.source({ listeners: ['plant'] }, () => inGroup('staff')),
-    site.source({}, () => denial),
-  ];
-  site.rechecks.use(sources);
-  await site.rechecks.request();
-  deepEqual(ada.identity().groups, ['staff']);
-  site.rechecks.use([...sources, site.source({ recheck: false })]);
-  deepEqual(await site.rechecks.request(), { clients: 0, pending: 0 });
+  const source = (searchBase: string, more = {}) =>
+    site.source({ searchBase, ...more }, () => inGroup(searchBase));
+  const [staff, guests] = [source('staff'), source('guests')];
+  site.rechecks.use([staff, guests]);
+  const ada = await site.connect('ada', guests);
+  for (const sources of [
+    [staff, guests],
+    [source('guests', { searchFilter: 'b' }), source('guests', { requestsMax: 1 }), staff],
+    [source('staff'), source('guests')],
+    [source('staff', { searchFilter: 'a' }), source('guests', { searchFilter: 'a' })],
+  ]) {
+    site.rechecks.use(sources);
+    deepEqual(await site.rechecks.request(), { clients: 1, pending: 0 });
+    deepEqual(ada.identity().groups, ['guests']);
+  }
+});
+
+test('a login ends if a reload leaves only other authenticators of its source', async () => {
+  for (const configs of [[{ searchBase: 'staff' }], [{ query: 'a' }, { query: 'b' }]]) {
+    const site = new Site();
+    await site.connect('ada');
+    site.rechecks.use(configs.map(config => site.source(config)));
+    await site.rechecks.request();
+    deepEqual([site.asked, site.visits], [[], [['ada']]]);
+    match(site.lines[0], /login has ended/);
+  }
+});
+
+test('recheck and recheckSeconds count only for their own authenticator', async () => {
+  const site = new Site({ recheckSeconds: 10 });
+  const [off, untimed] = [site.source({ recheck: false }), site.source()];
+  site.rechecks.use([off, untimed, site.first]);
+  await site.connect('ada');
+  await site.connect('bob', untimed);
+  const cem = await site.connect('cem', off);
+  await site.clock.advance(15_000);
+  deepEqual([site.asked, cem.beforeRefusal()], [['ada'], undefined]);
+  site.rechecks.use([untimed, site.first]);
+  deepEqual(await site.rechecks.request(), { clients: 2, pending: 0 });
 });
 
 test('a reload keeps the waiting rechecks, unless it removes their source', async () => {

@@ -13,6 +13,7 @@ import type { FrontEnd } from '../listeners/front-end.ts';
 import { FrequentLog } from '../log/frequent-log.ts';
 import type { Opened } from './authenticator-set.ts';
 import { FollowedLogin, type LoginEvents } from './followed-login.ts';
+import { type LoginOrigin, LoginOrigins } from './login-origins.ts';
 import { RecheckQueue } from './recheck-queue.ts';
 
 export interface RecheckReport {
@@ -39,6 +40,10 @@ const collectMs = 100;
 const urgentClientsMax = 100;
 /** Upper bound on the names in `#requestedAt`. At the limit, one entry for all users replaces them. */
 const requestedNamesMax = 10_000;
+const originRemoved: Verdict = {
+  verdict: 'deny',
+  why: 'its authenticator was removed or replaced',
+};
 
 export class Rechecks implements LoginEvents {
   readonly #clock: Clock;
@@ -46,7 +51,8 @@ export class Rechecks implements LoginEvents {
   readonly #copied: readonly string[];
   /** The queue of each source, by the name of its authenticators. */
   readonly #queues = new Map<string, RecheckQueue<FollowedLogin>>();
-  readonly #intervals = new Map<string, Timer>();
+  readonly #intervals = new Map<LoginOrigin, Timer>();
+  readonly #origins = new LoginOrigins();
   /** The sequence number of the last request about each user; undefined stands for all users. */
   readonly #requestedAt = new Map<string | undefined, number>();
   #opened: readonly Opened[] = [];
@@ -73,6 +79,7 @@ export class Rechecks implements LoginEvents {
   /** Switches to other authenticators. The waiting rechecks of a source that stays are kept. */
   use(opened: readonly Opened[]): void {
     this.#opened = opened;
+    this.#origins.use(opened);
     if (this.#host === undefined) return;
     const sources = Map.groupBy(
       opened.filter(one => hasRechecks(one.config)),
@@ -92,8 +99,10 @@ export class Rechecks implements LoginEvents {
       queue.perSecondMax = Math.min(
         ...all.map(one => one.config.rechecksPerSecondMax ?? perSecondDefault),
       );
-      const seconds = all.flatMap(one => one.config.recheckSeconds || []);
-      if (seconds.length > 0) this.#repeat(name, 1000 * Math.min(...seconds));
+      for (const origin of new Set(all.map(one => this.#origins.of(one.authenticator)!))) {
+        const { recheckSeconds } = origin.opened.config;
+        if (recheckSeconds) this.#repeat(origin, 1000 * recheckSeconds);
+      }
     }
   }
 
@@ -106,13 +115,13 @@ export class Rechecks implements LoginEvents {
   async follow(request: ConnectRequest, deciding: Promise<ChainDecision>): Promise<ChainDecision> {
     const sequence = this.#sequence;
     const decision = await deciding;
-    const { answer } = decision;
+    const { answer, acceptedBy } = decision;
     if (answer === true || answer.reasonCode !== ReasonCode.success) return decision;
     const { identity, username = request.username } = answer;
     if (this.#host === undefined || !(identity instanceof Identity)) return decision;
     // Even without rechecks the login is followed, because a reload may turn them on.
-    if (!this.#opened.some(({ authenticator: one }) => one.recheck && one.name === identity.source))
-      return decision;
+    const origin = acceptedBy?.recheck && this.#origins.of(acceptedBy);
+    if (origin === undefined) return decision;
     const {
       clientId,
       protocolVersion,
@@ -133,7 +142,7 @@ export class Rechecks implements LoginEvents {
       listener,
       peerCertificate,
     };
-    const login = new FollowedLogin(client, request.username, sequence, this);
+    const login = new FollowedLogin(client, request.username, origin, sequence, this);
     return { ...decision, answer: { ...answer, identity: login.identity() } };
   }
 
@@ -159,7 +168,7 @@ export class Rechecks implements LoginEvents {
   }
 
   beforeRefusal(login: FollowedLogin): Promise<void> | undefined {
-    const queue = this.#queues.get(login.source);
+    const queue = this.#queueOf(login);
     // A right that a change has just withdrawn must end at once.
     if (queue === undefined || login === this.#reauthorizing || !this.#isConnected(login))
       return undefined;
@@ -190,32 +199,32 @@ export class Rechecks implements LoginEvents {
     if (isMissed && !this.#isConnected(login)) void this.#add(login, true);
   }
 
-  #repeat(source: string, intervalMs: number): void {
+  #repeat(origin: LoginOrigin, intervalMs: number): void {
     const timer = this.#clock.after(intervalMs, () => {
-      for (const login of this.#connected(one => one.source === source))
+      for (const login of this.#connected(one => one.origin === origin))
         void this.#add(login, false);
-      this.#repeat(source, intervalMs);
+      this.#repeat(origin, intervalMs);
     });
-    this.#intervals.set(source, timer);
+    this.#intervals.set(origin, timer);
   }
 
   #add(login: FollowedLogin, isUrgent: boolean): Promise<boolean> | undefined {
-    return this.#queues.get(login.source)?.add(login, isUrgent);
+    return this.#queueOf(login)?.add(login, isUrgent);
   }
 
   /** @returns false if the source has failed; the client then keeps its rights */
   async #run(login: FollowedLogin): Promise<boolean> {
+    if (this.#queueOf(login) === undefined) return true;
     const { log, metrics } = this.#host!;
     const { clientId, username } = login.client;
     const fields = { authenticator: login.source, clientId, username: shownUsername(username) };
     this.#sequence += 1;
     const sequence = this.#sequence;
-    let verdict: Verdict | undefined;
+    let verdict = originRemoved;
     try {
-      for (const { authenticator } of this.#authenticatorsOf(login)) {
+      if (!login.origin.isRemoved) {
         metrics.rechecks += 1;
-        verdict = await authenticator.recheck!(login.client, login.loginName);
-        if (verdict.verdict !== 'ignore') break;
+        verdict = await login.origin.opened.authenticator.recheck!(login.client, login.loginName);
       }
     } catch (error) {
       metrics.rechecksFailed += 1;
@@ -225,7 +234,7 @@ export class Rechecks implements LoginEvents {
       });
       return false;
     }
-    const change = verdict && login.update(verdict, sequence, this.#copied);
+    const change = login.update(verdict, sequence, this.#copied);
     if (!change) return true;
     log.write('info', 'a client was rechecked', { ...fields, change });
     this.#forget(username ?? '');
@@ -249,20 +258,16 @@ export class Rechecks implements LoginEvents {
     for (const { authenticator } of this.#opened) authenticator.forget?.(username);
   }
 
-  /** The authenticators that may have accepted a login; none unless all of them can be asked. */
-  #authenticatorsOf({ source, client: { listener = '' } }: FollowedLogin): readonly Opened[] {
-    const all = this.#opened.filter(
-      ({ authenticator, config }) =>
-        authenticator.name === source && (config.listeners?.includes(listener) ?? true),
-    );
-    return all.every(one => hasRechecks(one.config)) ? all : [];
+  /** The queue for a login's rechecks; undefined if the login gets none. */
+  #queueOf({ source, origin }: FollowedLogin): RecheckQueue<FollowedLogin> | undefined {
+    return hasRechecks(origin.opened.config) ? this.#queues.get(source) : undefined;
   }
 
   #connected(isMeant: (login: FollowedLogin) => boolean): FollowedLogin[] {
     const logins: FollowedLogin[] = [];
     for (const { client } of this.#host!.broker().inspector.connected()) {
       const login = FollowedLogin.of(client);
-      if (login && isMeant(login) && this.#authenticatorsOf(login).length > 0) logins.push(login);
+      if (login && isMeant(login) && this.#queueOf(login)) logins.push(login);
     }
     return logins;
   }
