@@ -8,6 +8,7 @@ export {
   type MemoryUse,
   machineBytes,
   memoryUse,
+  startMeasured,
   wholeMachineBytes,
 } from './memory-use.ts';
 export { affordable, bufferFraction, setProcessBudget } from './process-budget.ts';

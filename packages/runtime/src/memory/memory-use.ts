@@ -1,6 +1,6 @@
 /** Measures JavaScript's memory against the size of the machine, the container and V8's heap. */
 import { getHeapStatistics } from 'node:v8';
-import { getEnvironmentData, setEnvironmentData } from 'node:worker_threads';
+import { getEnvironmentData, setEnvironmentData, type Worker } from 'node:worker_threads';
 import { memoryLimitBytes } from '../../launcher/memory-limit.js';
 
 export interface MemoryUse {
@@ -23,16 +23,32 @@ export function memoryUse(): MemoryUse {
 
 const totalKey = 'godwit.memoryUseKib';
 /** The sum of the latest measurements of all threads that divide the memory, in KiB. */
-const totalKib =
-  (getEnvironmentData(totalKey) as Int32Array | undefined) ??
-  new Int32Array(new SharedArrayBuffer(4));
+const totalKib = (getEnvironmentData(totalKey) as Int32Array | undefined) ?? sharedNumber();
 setEnvironmentData(totalKey, totalKib);
-let ownKib = 0;
+const ownKey = 'godwit.threadMemoryUseKib';
+/** This thread's latest measurement, in KiB. The threads that it starts must not inherit it. */
+const ownKib = (getEnvironmentData(ownKey) as Int32Array | undefined) ?? sharedNumber();
+setEnvironmentData(ownKey, undefined);
+
+function sharedNumber(): Int32Array {
+  return new Int32Array(new SharedArrayBuffer(4));
+}
+
+/** Starts a thread whose memory leaves the sum of all threads when it ends, even by a crash. */
+export function startMeasured(start: () => Worker): Worker {
+  const kib = sharedNumber();
+  setEnvironmentData(ownKey, kib);
+  try {
+    return start().once('exit', () => Atomics.sub(totalKib, 0, kib[0]));
+  } finally {
+    setEnvironmentData(ownKey, undefined);
+  }
+}
 
 /** Replaces this thread's measurement in the sum of all threads. @returns the sum, in bytes */
 function updateTotal(bytes: number): number {
-  const change = Math.ceil(bytes / 1024) - ownKib;
-  ownKib += change;
+  const change = Math.ceil(bytes / 1024) - ownKib[0];
+  ownKib[0] += change;
   return (Atomics.add(totalKib, 0, change) + change) * 1024;
 }
 

@@ -1,6 +1,7 @@
 /** A worker thread whose methods the main thread calls. */
 import { extname } from 'node:path';
 import { Worker } from 'node:worker_threads';
+import { startMeasured } from '@godwit/runtime/memory';
 import { PortCalls } from '@godwit/runtime/port-calls';
 
 export class Thread<T> extends PortCalls<T> {
@@ -13,7 +14,9 @@ export class Thread<T> extends PortCalls<T> {
     // `.ts` among the sources, `.js` in the built package.
     const entry = module.href + extname(import.meta.filename);
     // Loaded through an import, because a worker from a file fails under `node --input-type`.
-    const worker = new Worker(`import(${JSON.stringify(entry)})`, { eval: true, name, workerData });
+    const worker = startMeasured(
+      () => new Worker(`import(${JSON.stringify(entry)})`, { eval: true, name, workerData }),
+    );
     super(worker, local);
     this.#worker = worker;
     let cause: string | undefined;
