@@ -91,6 +91,9 @@ export class CopyFolder {
     if (this.#context.home === firstHome) {
       this.#unlockDataDir = await (await NodeDisk.open(this.#dataDir)).lock();
     }
+    // An earlier call may have failed after it took the lock.
+    this.#unlockCopy?.();
+    this.#unlockCopy = null;
     if (!existsSync(path) && existsSync(`${path}.old`)) await rename(`${path}.old`, path);
     this.#unlockCopy = await (await NodeDisk.open(path)).lock();
     this.clusterId = await readMarker(path);

@@ -99,6 +99,21 @@ export class Failover {
     if (nowMs - (this.#successorSinceMs ?? nowMs) > handOverMs) this.term?.handOver();
   }
 
+  /** Opens the copy's folder, and retries after an error of the disk. @throws ClusterRefusal */
+  async openCopy(): Promise<void> {
+    const { folder, alarms, clock, stopping } = this.#parts;
+    while (!stopping.aborted) {
+      try {
+        return await folder.open();
+      } catch (error) {
+        if (error instanceof ClusterRefusal) throw error;
+        this.#hasCopyFailed = true;
+        alarms.setError('copy', (error as Error).message);
+        await sleep(clock, copyRetryMs, stopping);
+      }
+    }
+  }
+
   /** Runs until the node stops. Rejects when the node must not be part of the cluster. */
   async run(): Promise<void> {
     const { clock, stopping, door, home } = this.#parts;

@@ -34,7 +34,7 @@ export class HomeSlot implements Slot {
 
   start(prepared: Promise<void>, onFailure: (error: Error) => void): void {
     this.takeRoles(
-      prepared.then(() => this.parts.folder.open()),
+      prepared.then(() => this.failover.openCopy()),
       onFailure,
     );
   }
