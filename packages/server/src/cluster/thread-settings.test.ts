@@ -71,6 +71,16 @@ test("a home's part of the memory leaves room for the homes of a dead node", t =
   equal(machineBytes(), wholeMachineBytes() / 6);
 });
 
+test('the parts of the memory follow a chosen number of homes, and the most that a cluster has', () => {
+  deepEqual(
+    [0, 2, 3, 4].map(nodes => memoryParts(3, nodes, null)),
+    [2, 3, 2, 1],
+  );
+  equal(memoryParts(64, 9, 16), 8);
+  const list = { current: { homes: 3 } };
+  equal(new MachineView(cluster, 'a', list as never, null!, 4).chosenHomes, 3);
+});
+
 test('threads send each other only changes, and all issues of a configuration', async () => {
   deepEqual(changesOf({ a: [1], b: 1 }, { a: [1], b: 2 }), { b: 2 });
   equal(changesOf({ a: [1] }, { a: [1] }), null);

@@ -69,6 +69,10 @@ export class MachineView implements Machines {
     return current.homes ?? defaultHomes(current);
   }
 
+  get chosenHomes(): number | undefined {
+    return this.#list.current.homes;
+  }
+
   async setHomes(count: number): Promise<void> {
     await this.#list.change(members => ({
       ...members,

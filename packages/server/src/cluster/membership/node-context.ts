@@ -43,6 +43,8 @@ export interface Machines {
   readonly problems: readonly ClusterProblem[];
   /** The number of homes that the cluster should have; null: leave it as it is. */
   readonly wantedHomes: number | null;
+  /** The number of homes that an operator has set by a command, if any. */
+  readonly chosenHomes?: number | undefined;
   /** Stores that an operator has set the number of homes. */
   setHomes(count: number): Promise<void>;
   /** How many of `homes` have their logs on the busiest log server. */

@@ -164,8 +164,11 @@ export class NodeThreads {
 
   get #memoryParts(): number {
     const { map, first } = this.#homes;
-    const homes = Math.max(map.homes.length, this.#parts.cluster.homes ?? 1);
-    return memoryParts(homes, first.parts.firstRecord()?.nodes.length ?? 0, this.#options.homes);
+    const { cluster, machines } = this.#parts;
+    const chosen = cluster.homes ?? machines?.chosenHomes;
+    const homes = Math.max(map.homes.length, chosen ?? 1);
+    const homesPerNode = chosen === undefined ? this.#options.homes : null;
+    return memoryParts(homes, first.parts.firstRecord()?.nodes.length ?? 0, homesPerNode);
   }
 
   get #source(): LoadedConfig {
