@@ -170,10 +170,10 @@ export class ClusterNode {
   async reread(): Promise<readonly string[]> {
     const { settings, door, linkPort } = this.#parts;
     await linkPort.reload();
-    const { source, servers } = settings;
+    const { source } = settings;
     door.front.reloader.reloadTracked();
     for (const { parts } of this.#homes.all) parts.alarms.set('term', null);
-    const homes = [...servers.map(server => server.reread()), ...(this.#threads?.reread() ?? [])];
+    const homes = [...settings.reread(), ...(this.#threads?.reread() ?? [])];
     const ofHome = (await Promise.all(homes)).find(keys => keys !== null);
     if (ofHome !== undefined) return ofHome;
     if (!('again' in source)) return [];

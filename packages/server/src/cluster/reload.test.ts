@@ -7,6 +7,7 @@ import { connectTls } from '@godwit/transport/node';
 import { ConfigError } from '../config/config-error.ts';
 import { readNodeCertificates } from '../config/files/node-certificates.ts';
 import { loadConfig } from '../config/load-config.ts';
+import { HomeServer } from '../home/home-server.ts';
 import { type CertificateRequest, issueCertificate } from '../issue-certificate.ts';
 import { Reloader } from '../reload/reloader.ts';
 import { TestCluster } from '../testing/test-cluster.ts';
@@ -84,3 +85,33 @@ test('a node that preloads a home watches the file of the rules', async t => {
   await cluster.until(() => mock.calls.some(call => call.arguments[0].includes(rules)));
   equal(cluster.home, home);
 });
+
+for (const [state, ending] of [
+  ['valid', ''],
+  ['broken', 'unknown = 1'],
+]) {
+  test(`a reload reaches a recovering home, whose configuration file is ${state} by then`, async t => {
+    await using cluster = new TestCluster('[auth]\nallowAnonymous = "always"\n');
+    const { begin } = HomeServer.prototype;
+    const { mock } = t.mock.method(
+      HomeServer.prototype,
+      'begin',
+      async function (this: HomeServer) {
+        const text = readFileSync(cluster.path('a.toml'), 'utf8').replace('always', 'never');
+        cluster.write('a.toml', text);
+        await cluster.node('a').reread();
+        cluster.write('a.toml', text + ending);
+        return begin.call(this);
+      },
+    );
+    await cluster.add('a');
+    await cluster.until(() => mock.callCount() > 0);
+    const server = await cluster.wait(mock.calls[0].result!);
+    await cluster.pass(2_000);
+    deepEqual(
+      [server.config, server.loaded!.config].map(({ auth }) => auth.allowAnonymous),
+      ['never', 'never'],
+    );
+    deepEqual([cluster.home, mock.callCount(), server.faults.length], ['a', 1, ending ? 1 : 0]);
+  });
+}

@@ -272,6 +272,11 @@ export class HomeServer {
     return this.#home.live.reread();
   }
 
+  /** Like {@link reread}, with a configuration that the caller has read already. */
+  applyLoaded(loaded: LoadedConfig): Promise<readonly string[]> {
+    return this.#home.live.reread(loaded);
+  }
+
   /**
    * Applies the settings that can change at run time, and logs the outcome. The clients of a removed
    * listener stay connected.

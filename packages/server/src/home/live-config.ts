@@ -65,12 +65,12 @@ export class LiveConfig {
     this.places = new Map([...this.places, ...names.map(name => [`limits.${name}`, by] as const)]);
   }
 
-  reread(): Promise<readonly string[]> {
+  reread(given?: LoadedConfig): Promise<readonly string[]> {
     return this.turns.run(async () => {
       if (this.loaded === null || this.#isClosing) return [];
       const inUse = this.config;
       try {
-        const loaded = await this.loaded.again();
+        const loaded = given ?? (await this.loaded.again());
         await this.#switchTo(loaded.config);
         this.loaded = loaded;
         if (loaded.unusedDataDir !== undefined)

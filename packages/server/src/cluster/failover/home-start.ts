@@ -3,6 +3,7 @@ import type { Clock } from '@godwit/runtime';
 import type { Disk } from '@godwit/storage-local';
 import type { HomeLease, HomeRecord } from '@godwit/storage-local/replicated';
 import { type HomeServer, startHome } from '../../home/home-server.ts';
+import type { SettingsSnapshot } from '../membership/node-settings.ts';
 import { firstHome } from '../membership/share-log.ts';
 import { MeshMember } from './mesh-member.ts';
 import type { HomeParts } from './node-parts.ts';
@@ -11,6 +12,7 @@ export class HomeStart {
   /** Null if the home runs alone. */
   readonly member: MeshMember | null;
   readonly server: Promise<HomeServer>;
+  readonly settings: SettingsSnapshot;
   readonly #givenUp = Promise.withResolvers<unknown>();
   #lease: HomeLease | null = null;
   #started: HomeServer | null = null;
@@ -27,6 +29,7 @@ export class HomeStart {
     this.member = needsMesh(parts, record)
       ? new MeshMember(parts, () => this.#lease!, notifies)
       : null;
+    this.settings = settings.snapshot();
     this.server = startHome(settings.source, agreed, {
       front: door.front,
       disk,

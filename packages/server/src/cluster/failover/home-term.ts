@@ -212,7 +212,7 @@ export class HomeTerm implements HomeRoute {
   async #startServer(start: HomeStart): Promise<HomeServer> {
     this.#member = start.member;
     this.server = await start.finish(this.#lease, this.#stopped.promise);
-    this.#parts.settings.add(this.server);
+    await this.#parts.settings.add(this.server, start.settings);
     return this.server;
   }
 

@@ -5,6 +5,7 @@ import { machineBytes, wholeMachineBytes } from '@godwit/runtime/memory';
 import { Fixture } from '@godwit/testkit/fixture';
 import { nativeMissing } from '@godwit/transport-linux';
 import { ConfigError } from '../../config/config-error.ts';
+import { HomeServer } from '../../home/home-server.ts';
 import type { Json } from '../../testing/call-api.ts';
 import { FakeWorker } from '../../testing/fake-worker.ts';
 import type { TestClient } from '../../testing/test-client.ts';
@@ -103,4 +104,18 @@ test("a reload by a home's thread reaches the node's ports and door threads", { 
     ['mqtt'],
   );
   deepEqual(argumentsOf('follow'), []);
+});
+
+test('a reload of an equal configuration reaches a home that recovers on a thread', {
+  skip,
+}, async t => {
+  const { cluster, threaded, other } = await start(t, 0);
+  const { begin } = HomeServer.prototype;
+  const begun = t.mock.method(HomeServer.prototype, 'begin', async function (this: HomeServer) {
+    await cluster.node(other).reread();
+    return begin.call(this);
+  });
+  const { mock } = t.mock.method(HomeServer.prototype, 'reread');
+  await cluster.stop(threaded);
+  await cluster.until(() => mock.calls.some(call => call.this === begun.mock.calls[0].this));
 });

@@ -102,8 +102,8 @@ export class SlotWorker {
   async reread(): Promise<Checked<readonly string[] | null>> {
     const { alarms, settings } = this.#slot.parts;
     alarms.set('term', null);
-    const [server] = settings.servers;
-    return server === undefined ? { value: null } : checked(server.reread());
+    const [reloading] = settings.reread();
+    return reloading === undefined ? { value: null } : checked(reloading);
   }
 
   metrics(): ReturnType<HomeAdmin['metrics']> | undefined {
