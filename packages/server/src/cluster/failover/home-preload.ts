@@ -13,8 +13,6 @@ interface Running {
   readonly copy: DiskCopy;
   readonly disk: StandbyDisk;
   readonly start: HomeStart;
-  /** The configuration that the server has started with. */
-  readonly source: unknown;
 }
 
 export class HomePreload {
@@ -78,17 +76,17 @@ export class HomePreload {
     const running = this.#running;
     if (running === null) return;
     if (running.copy !== copy) await this.discard(rebuilt);
-    else if (running.source !== this.#parts.settings.source)
+    else if (this.#parts.settings.differsFrom(running.start.settings))
       await this.discard('the configuration was reloaded');
     else if ((running.start.member !== null) !== needsMesh(this.#parts, record))
       await this.discard('the number of homes has changed');
   }
 
   #begin(copy: DiskCopy, record: HomeRecord): void {
-    const { clock, log, label, settings } = this.#parts;
+    const { clock, log, label } = this.#parts;
     const disk = new StandbyDisk(copy.files, clock);
     const start = new HomeStart(this.#parts, record, disk);
-    this.#running = { copy, disk, start, source: settings.source };
+    this.#running = { copy, disk, start };
     log.info(`${label}preloading the data for a planned move`, { from: record.node });
     void disk.loaded.then(() => log.info(`${label}the data is preloaded`));
     start.server.catch(({ message }: Error) => {

@@ -1,8 +1,11 @@
 /** Planned moves of a home that is large enough for its next node to preload it. */
 import { deepEqual, equal, ok } from 'node:assert/strict';
+import { appendFileSync } from 'node:fs';
 import { type TestContext, test } from 'node:test';
 import { StandbyDisk } from '@godwit/storage-local/internal';
+import { HomeServer } from '../../home/home-server.ts';
 import { Log } from '../../log/log.ts';
+import { Reloader } from '../../reload/reloader.ts';
 import { TestCluster } from '../../testing/test-cluster.ts';
 import { HomePreload } from './home-preload.ts';
 import { HomeTerm } from './home-term.ts';
@@ -46,7 +49,10 @@ test('a drain begins a preload, which follows all changes and survives the death
   await cluster.until(() => preloads().cancelled === 1);
   await cluster.api('PUT', '/drain', { node: home });
   await cluster.pass(5_000);
-  for (const door of doors) await cluster.wait(cluster.node(door).reread());
+  for (const door of doors) {
+    appendFileSync(cluster.path(`${door}.toml`), '\n[sys]\nintervalSeconds = 77');
+    await cluster.wait(cluster.node(door).reread());
+  }
   await cluster.until(() => preloads().cancelled === 2);
   await cluster.pass(5_000);
   await cluster.api('DELETE', '/users/user-1');
@@ -111,3 +117,22 @@ for (const [setting, seconds, warnings] of [
     );
   });
 }
+
+test('a preload survives the reload of an equal configuration, and reads its files before it serves', async t => {
+  await using cluster = new TestCluster('[acl]\nmosquittoFile = "@/rules"');
+  cluster.write('rules', 'topic read old');
+  for (const name of ['a', 'b', 'c']) await cluster.add(name);
+  await cluster.healthy();
+  t.mock.getter(HomeTerm.prototype, 'items', () => 10_000);
+  t.mock.method(Reloader.prototype, 'watch', () => null);
+  const { mock } = t.mock.method(HomeServer.prototype, 'begin');
+  const { home, doors } = cluster;
+  await cluster.api('PUT', '/drain', { node: home });
+  await cluster.until(() => mock.callCount() === 1);
+  cluster.write('rules', 'topic read changed');
+  for (const door of doors) await cluster.wait(cluster.node(door).reread());
+  await cluster.stop(home);
+  await cluster.connect(doors[0], 'ant');
+  equal(mock.callCount(), 1);
+  ok(JSON.stringify((mock.calls[0].this as HomeServer).rules).includes('changed'));
+});
