@@ -26,6 +26,7 @@ const ruleSetsAtOnce = 256;
 /** Changed users whose clients are checked before the event loop gets a turn. */
 const usersAtOnce = 20_000;
 const doubtsLoggedMax = 20;
+let instanceCount = 0;
 
 export class AccessControl {
   /** The broker's hooks. A reload changes them in place, because the broker holds this object. */
@@ -33,6 +34,9 @@ export class AccessControl {
   /** Gets the changes that come from files, for the audit log. */
   onFileChanges: ((changes: readonly AuditChange[]) => void) | null = null;
   readonly #front: FrontEnd;
+  /** The homes of a node share one table of faults, in which each home has a key of its own. */
+  readonly #faultKey = `security ${instanceCount++}`;
+  #isClosed = false;
   readonly #broker: () => Broker;
   readonly #note: RefusalLog['note'] = (...noted) => this.#broker().refusals.note(...noted);
   #security: Security | null = null;
@@ -126,7 +130,7 @@ export class AccessControl {
 
   /** Starts to watch the password and rule files. */
   watch(): void {
-    this.close();
+    this.#watch?.close();
     this.#watch = this.#front.reloader.watch(this.#security?.files ?? [], () => this.#readFiles());
   }
 
@@ -188,6 +192,8 @@ export class AccessControl {
   }
 
   close(): void {
+    this.#isClosed = true;
+    this.#front.faults.delete(this.#faultKey);
     this.#watch?.close();
   }
 
@@ -242,10 +248,10 @@ export class AccessControl {
     if (changesOf) this.onFileChanges?.(changesOf());
     this.warnOfDoubts();
     for (const error of errors) log.error('users or rules stay as they were', { error });
-    if (errors.length === 0) faults.delete('security');
+    if (errors.length === 0 || this.#isClosed) faults.delete(this.#faultKey);
     else
       faults.set(
-        'security',
+        this.#faultKey,
         `a user or rule file is unusable, so users or rules stay as they were: ${errors.join('; ')}`,
       );
     const disconnected = await this.#broker().reauthorize();

@@ -161,7 +161,9 @@ export class Reporter {
       ...alarms.all,
       ...all.flatMap(({ parts }) => parts.alarms.all),
       ...(this.#parts.machines?.problems ?? []),
-      ...door.front.faults.values().map(error => clusterProblem('node-file-unusable', { error })),
+      ...Array.from(new Set(door.front.faults.values()), error =>
+        clusterProblem('node-file-unusable', { error }),
+      ),
     ];
     return {
       node: cluster.node,

@@ -139,3 +139,13 @@ test("a standby follows the node's machines and configuration", async t => {
   parts.alarms.setError('term', 'a file is missing');
   deepEqual([await thread.call('reread'), parts.alarms.all], [{ value: null }, []]);
 });
+
+test('a thread reports a failed reload only until its term ends', async t => {
+  const { update, reports, parts, failover, term } = await start(t);
+  parts.door.front.faults.set('configuration', 'unknown key');
+  for (const current of [term, null]) {
+    failover.term = current;
+    await update({});
+    equal(Object.assign({}, ...reports).faults.size, current ? 1 : 0);
+  }
+});

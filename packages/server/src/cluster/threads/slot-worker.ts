@@ -77,6 +77,8 @@ export class SlotWorker {
     const { failover, parts } = this.#slot;
     this.#node.update(changes);
     failover.assign(input.duty);
+    // Without a term, this thread has no server whose next reload would end the fault.
+    if (failover.term === null) parts.door.front.faults.delete('configuration');
     const homes = input.directory.homes.filter(({ key }) => key !== parts.key);
     outbound.follow(failover.term === null ? emptyDirectory : { ...input.directory, homes });
   }

@@ -137,9 +137,9 @@ test('a thread gets each change once, and the newest state before a handover', a
 
 test("a thread's faults and counts become the node's, beside the node's own", async t => {
   const site = await new Site(t).assign('wanted');
-  for (const source of ['rules', 'users']) {
-    await site.report({ faults: new Map([[source, 'unreadable']]) }, { rechecks: 2 });
-    deepEqual([...site.door.front.faults.keys()], ['doors', source]);
+  for (const source of ['doors', 'users']) {
+    await site.report({ faults: new Map([[source, source]]) }, { rechecks: 2 });
+    deepEqual([...site.door.front.faults.values()], ['dead', source]);
   }
   deepEqual(site.counts, [{ rechecks: 2 }, { rechecks: 2 }]);
 });

@@ -236,9 +236,10 @@ export class ThreadedSlot implements Slot {
     const distrustedUntilMs = Math.max(before.distrustedUntilMs, changes.distrustedUntilMs ?? 0);
     this.#state = { ...before, ...changes, distrustedUntilMs };
     const { faults } = this.#context.door.front;
+    const { key } = this.parts;
     if (changes.faults !== undefined)
-      for (const source of before.faults.keys()) faults.delete(source);
-    for (const [source, fault] of this.#state.faults) faults.set(source, fault);
+      for (const source of before.faults.keys()) faults.delete(`${key} ${source}`);
+    for (const [source, fault] of this.#state.faults) faults.set(`${key} ${source}`, fault);
     this.#route();
   }
 
