@@ -69,6 +69,14 @@ interface Monitors {
   readonly publisher: AlarmPublisher | null;
 }
 
+/** These routes read all presence records or all retained messages, or wait for many writes. */
+const longRoutes: ReadonlySet<string> = new Set([
+  'get /offline-clients',
+  'filtered get /retained',
+  'post /retained/remove',
+  'post /retained/restore',
+]);
+
 export class HomeAdmin {
   readonly calls: HomeCalls;
   readonly replication: Replication;
@@ -108,8 +116,7 @@ export class HomeAdmin {
         const parts = { pager: this.#pager } as AppParts;
         return { ...(await outcomeOf(() => homeRoute(route)(input, this.system, parts))), notes };
       },
-      // The list of offline clients reads all presence records, and a search all retained messages.
-      ({ route }) => route === 'get /offline-clients' || route === 'filtered get /retained',
+      ({ route }) => longRoutes.has(route),
     );
     this.reportAt = calls.define('report', (request: ReportRequest) => this.#report(request));
     this.metricsAt = calls.define('metrics', () => this.metrics());

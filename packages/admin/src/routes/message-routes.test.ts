@@ -107,3 +107,12 @@ test('a removal skips absent topics, copies properties, and is audited like its 
   broker.publishDurably = () => Promise.reject(new Error('the disk has failed'));
   equal((await remove()).ok, false, 'the answer waits for the storage');
 });
+
+test('a removal copies its messages without a search of all homes', async t => {
+  const { broker, call } = await adminBench(t);
+  const search = t.mock.method(broker.inspector, 'eachRetained');
+  const properties = { contentType: 'text/plain', messageExpiryInterval: 3600 };
+  broker.publish('lamp', 'x', { retain: true, properties });
+  const { copies } = await json(await call('/api/v1/retained/remove', post({ topics: ['lamp'] })));
+  deepEqual([copies[0].properties, search.mock.callCount()], [{ contentType: 'text/plain' }, 0]);
+});

@@ -1,5 +1,5 @@
 /** Routes that remove chosen retained messages and put them back. The caller keeps the copies. */
-import type { Broker } from '@godwit/broker';
+import type { Broker, RetainedInfo } from '@godwit/broker';
 import { z } from 'zod';
 import { type ApiRoute, route } from '../http/route.ts';
 import { checkedTopic, isListedHere, publishAtOnce } from './message-routes.ts';
@@ -46,8 +46,7 @@ export const retainedUndoRoutes: readonly ApiRoute[] = [
       for (const topic of topics.map(checkedTopic)) {
         const message = broker.inspector.retainedMessage(topic);
         if (message === undefined || !isListedHere(broker, topic)) continue;
-        const kept =
-          message.payload.length < room && (await copyOf(broker, topic, message.expiresAtMs));
+        const kept = message.payload.length < room && copyOf(broker, message);
         if (kept) room -= JSON.stringify(kept).length;
         if (kept && room >= 0) copies.push(kept);
         publishAtOnce(broker, topic, '', { retain: true });
@@ -92,25 +91,14 @@ export const retainedUndoRoutes: readonly ApiRoute[] = [
 
 const base64 = (bytes: Uint8Array): string => Buffer.from(bytes).toString('base64');
 
-async function copyOf(
-  { inspector }: Broker,
-  topic: string,
-  expiresAtMs: number,
-): Promise<Copy | undefined> {
-  let found: Copy | undefined;
-  await inspector.eachRetained(
-    topic,
-    async ({
-      payload,
-      qos,
-      properties: { correlationData, messageExpiryInterval: _, ...rest } = {},
-    }) => {
-      const properties = { ...rest, correlationData: correlationData && base64(correlationData) };
-      found = { topic, payloadBase64: base64(payload), qos, expiresAtMs, properties };
-    },
-    new AbortController().signal,
-  );
-  return found;
+function copyOf({ inspector }: Broker, { topic, payload, qos, expiresAtMs }: RetainedInfo): Copy {
+  const {
+    correlationData,
+    messageExpiryInterval: _,
+    ...rest
+  } = inspector.retainedProperties(topic) ?? {};
+  const properties = { ...rest, correlationData: correlationData && base64(correlationData) };
+  return { topic, payloadBase64: base64(payload), qos, expiresAtMs, properties };
 }
 
 /** @returns why the broker has refused the message; null if it is retained again */

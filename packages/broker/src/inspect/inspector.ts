@@ -8,8 +8,9 @@ import type { StoredBans } from '../admission/bans.ts';
 import { Attributes } from '../attributes/attributes.ts';
 import type { Connection } from '../connection/connection.ts';
 import { connectionOf } from '../connection/connection.ts';
-import { hookClient } from '../hooks/hook-arguments.ts';
+import { hookClient, publishedMessage } from '../hooks/hook-arguments.ts';
 import type { ClientInfo, PublishRequest } from '../hooks/hook-types.ts';
+import type { PublishedMessage } from '../hooks/hooks.ts';
 import type { BrokerPhase } from '../lifecycle/lifecycle.ts';
 import { permissionFiltersOf } from '../permissions/read-permissions.ts';
 import type { ClientDepartures } from '../session/departure-log.ts';
@@ -280,5 +281,11 @@ export class Inspector {
     const message = retained.get(topic);
     if (message === undefined || message.isExpired(clock.steadyMs())) return undefined;
     return retainedInfo(message, clock);
+  }
+
+  /** The properties with which this home's retained message of a topic was published. */
+  retainedProperties(topic: string): PublishedMessage['properties'] | undefined {
+    const message = this.#context.retained.get(topic);
+    return message && publishedMessage(message).properties;
   }
 }

@@ -30,6 +30,12 @@ async function edit(work: () => Promise<void>): Promise<void> {
   retainedEdits.value += 1;
 }
 
+function showDeletion(answer: NonNullable<typeof last.value>): void {
+  last.value = answer;
+  if ('missingHomes' in answer)
+    notify('A home has not answered. Its messages may remain, and Undo cannot restore them.', true);
+}
+
 /** Asks, and then deletes exactly the listed messages. */
 export async function deleteRetained(listed: readonly RetainedSummary[]): Promise<void> {
   const topics = listed.map(({ topic }) => topic);
@@ -49,7 +55,7 @@ export async function deleteRetained(listed: readonly RetainedSummary[]): Promis
   )
     return;
   await edit(async () => {
-    last.value = await api.removeRetained(topics);
+    showDeletion(await api.removeRetained(topics));
   });
 }
 
@@ -61,7 +67,7 @@ export function deleteMatching(filter: string): Promise<void> {
     const { removed } = await api.clearRetained(filter, true);
     const text = `Each topic that matches ${filter} gets an empty message. With so many, this cannot be undone.`;
     if (!(await ask(`Delete ${messages(removed)}?`, text, 'Delete'))) return;
-    last.value = { ...(await api.clearRetained(filter, false)), copies: [] };
+    showDeletion({ ...(await api.clearRetained(filter, false)), copies: [] });
   });
 }
 
