@@ -18,10 +18,8 @@
 import { decodePacket, type PublishPacket, type QoS } from '@godwit/protocol';
 import {
   copyBytes,
-  decodeUtf8,
   PublishView,
   publishFrameSize,
-  utf8Length,
   writePublishHead,
   writeUtf8,
 } from '@godwit/protocol/internal';
@@ -36,6 +34,7 @@ import {
   writeUint32,
   writeUint48,
 } from './numbers.ts';
+import { readPublisher, storedPublisher } from './stored-publisher.ts';
 
 const EntryFlag = {
   expires: 1,
@@ -164,7 +163,7 @@ export class EntryWriter {
     at += list.end;
     if (hasOrigin) {
       into[0] |= EntryFlag.origin;
-      const nameEnd = writeUtf8(into, at, message.publisher);
+      const nameEnd = writeUtf8(into, at, storedPublisher(message.publisher));
       at = writeUint32(into, writeUint16(into, nameEnd, nameEnd - at), message.retainedAtSeconds);
     }
     if (willId !== 0) {
@@ -220,7 +219,7 @@ function listOf(targets: readonly TargetInit[], count: number): TargetList {
 
 function targetBytesMax({ identifiers, share }: TargetInit): number {
   const identifierBytes = identifiers === null ? 0 : 2 + identifiers.length;
-  return targetBytes + identifierBytes + (share === null ? 0 : 4 + utf8Length(share));
+  return targetBytes + identifierBytes + (share === null ? 0 : 4 + Buffer.byteLength(share));
 }
 
 function writeTarget(into: Uint8Array, start: number, target: TargetInit): number {
@@ -239,7 +238,7 @@ function writeTarget(into: Uint8Array, start: number, target: TargetInit): numbe
     at += identifiers.length;
   }
   if (share !== null) {
-    const length = utf8Length(share);
+    const length = Buffer.byteLength(share);
     const isLong = length > 0xffff;
     if (isLong) into[start + targetBytes - 1] |= TargetFlag.longShare;
     at = isLong ? writeUint32(into, at, length) : writeUint16(into, at, length);
@@ -503,7 +502,7 @@ export class EntryView {
     if ((bytes[0] & EntryFlag.origin) === 0) return message;
     const laterBytes = (bytes[0] & EntryFlag.will ? 6 : 0) + (bytes[0] & EntryFlag.account ? 2 : 0);
     const nameEnd = readUint32(bytes, 1) - laterBytes - originTailBytes;
-    message.publisher = decodeUtf8(bytes, nameEnd - readUint16(bytes, nameEnd), nameEnd);
+    message.publisher = readPublisher(bytes, nameEnd - readUint16(bytes, nameEnd), nameEnd);
     message.retainedAtSeconds = readUint32(bytes, nameEnd + 2);
     return message;
   }

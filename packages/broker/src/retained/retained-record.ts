@@ -15,6 +15,7 @@
 import type { QoS } from '@godwit/protocol';
 import { copyBytes, decodeUtf8, utf8Length, writeUtf8 } from '@godwit/protocol/internal';
 import type { ByteTable } from '@godwit/runtime/byte-table';
+import { storedPublisher } from '../format/stored-publisher.ts';
 import type { Message } from '../message/message.ts';
 
 const plainBytes = 20;
@@ -111,7 +112,8 @@ export class RetainedRecords {
     return this.#publisher;
   }
 
-  #rename(publisher: string): Uint8Array {
+  #rename(given: string): Uint8Array {
+    const publisher = storedPublisher(given);
     const name = new Uint8Array(utf8Length(publisher));
     writeUtf8(name, 0, publisher);
     this.#publisher = publisher;
