@@ -88,17 +88,19 @@ test('after a restart, a value waits only for the retained messages in the queue
   deepEqual(await textsAt(panel), ['in flight', 'flush', 'value', 'job']);
 });
 
-test('a session that ends gives back the memory of its held values', async () => {
-  const { world, panel, service } = await backlog(0);
-  const outgoingBytes = async () => {
-    await world.clock.advance(2000);
-    return world.brokers.get('a')!.memory.holders.outgoing;
-  };
-  service.send(publishOf('pump/1', 'x'.repeat(15_000), { retain }));
-  const whileHeld = await outgoingBytes();
-  panel.stream.destroy();
-  deepEqual([whileHeld > 15_000, await outgoingBytes()], [true, 0]);
-});
+for (const [event, expiry] of Object.entries({ ends: 0, 'goes offline': 60 })) {
+  test(`a session that ${event} gives back the memory of its held values`, async () => {
+    const { world, panel, service } = await backlog(expiry);
+    const outgoingBytes = async () => {
+      await world.clock.advance(2000);
+      return world.brokers.get('a')!.memory.holders.outgoing;
+    };
+    service.send(publishOf('pump/1', 'x'.repeat(15_000), { retain }));
+    const whileHeld = await outgoingBytes();
+    panel.stream.destroy();
+    deepEqual([whileHeld > 15_000, await outgoingBytes()], [true, 0]);
+  });
+}
 
 test('a value keeps its place when one read of the disk frees several stored messages', async () => {
   const world = await meshWorld(['a']);

@@ -1,7 +1,8 @@
 /**
  * Holds a session's QoS 0 messages back while a retained message of their topic is in its queue.
  * They wait beside the queue, so that later messages of other topics do not delay them. At a limit
- * the oldest is sent early, which loses nothing and still lets the newest value arrive last.
+ * the session's oldest is sent early, or dropped if the outlet is full. A new message that still has
+ * no room is not held, and so overtakes the older value.
  */
 import { Fifo } from '../load/fifo.ts';
 import { messageBytes } from '../load/memory-budget.ts';

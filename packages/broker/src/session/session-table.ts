@@ -102,7 +102,7 @@ export class SessionTable {
       else if (will.delaySeconds < expirySeconds) will.publishIn(will.delaySeconds * 1000);
     }
     this.waitForExpiry(session, expirySeconds * 1000);
-    session.dropEmptyWindows();
+    session.shrink();
     // The record of a session that never expires does not say whether its client is connected.
     if (session.isDurable && expirySeconds !== neverExpires)
       void session.context.durability!.save(session, true);

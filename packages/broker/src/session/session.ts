@@ -485,8 +485,9 @@ export class Session extends Deadline implements SharedReceiver, QueueOwner {
     this.advance();
   }
 
-  /** Frees the windows that an offline session does not need. */
-  dropEmptyWindows(): void {
+  /** Frees the empty windows and the held QoS 0 messages of a session that has gone offline. */
+  shrink(): void {
+    this.#retainedBacklog?.clear();
     // The window of a session in memory also knows the next packet identifier.
     if (this.isDurable && this.inflightMessages === 0) this.#outbound = null;
     if (this.#inbound?.size === 0) this.#inbound = null;
