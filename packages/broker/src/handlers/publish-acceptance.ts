@@ -43,6 +43,8 @@ export class PublishAcceptance {
   readonly #delayed: DelayedMessages;
   /** The monotonic time until which a connection does not wait for memory. */
   readonly #noWaitUntilMs = new WeakMap<Connection, number>();
+  /** When a message's wait for memory ends. It waits again if another takes the memory first. */
+  readonly #waitEndMs = new WeakMap<Message, number>();
 
   constructor(context: AcceptanceContext, delayed: DelayedMessages) {
     this.#context = context;
@@ -126,7 +128,8 @@ export class PublishAcceptance {
   /** Resolves when the message has memory, its publisher has left, or the wait has timed out. */
   async #waitForMemory(connection: Connection, message: Message, route: Route): Promise<void> {
     const { clock, queueGate, router } = this.#context;
-    const endMs = clock.monotonicMs() + memoryWaitMs;
+    const endMs = this.#waitEndMs.get(message) ?? clock.monotonicMs() + memoryWaitMs;
+    this.#waitEndMs.set(message, endMs);
     while (clock.monotonicMs() < endMs) {
       await queueGate.pause();
       if (connection.phase !== Phase.open) return;

@@ -5,6 +5,7 @@ import { PacketType, type PublishPacket, ReasonCode } from '@godwit/protocol';
 import type { RawClient } from '@godwit/testkit';
 import type { Broker } from '../broker.ts';
 import type { BrokerOptions } from '../options/broker-options.ts';
+import { QueueGate } from '../routing/queue-gate.ts';
 import { durableWorld } from '../testing/durable-world.ts';
 import { HandEngine } from '../testing/hand-engine.ts';
 import { meshWorld } from '../testing/mesh-world.ts';
@@ -230,6 +231,28 @@ suite('forgotten sessions', () => {
       });
     }
   }
+
+  test('MQTT 3 waits no longer if another publisher takes the free memory first', async t => {
+    const bench = testBroker({ limits, engine: undefined });
+    await sleep(bench, 'valve', 'valve');
+    let room = 0;
+    t.mock.method(QueueGate.prototype, 'mayLackMemory', () => true);
+    t.mock.method(
+      QueueGate.prototype,
+      'lacksMemory',
+      () => bench.broker.metrics.queuedMessages >= room,
+    );
+    const winner = await bench.connected({ protocolVersion: 4 });
+    const loser = await bench.connected({ protocolVersion: 4 });
+    for (const hub of [winner, loser]) hub.send(publishOf('valve', large, { qos: 1 }));
+    await bench.settle();
+    await bench.clock.advance(3000);
+    room = 1;
+    await bench.clock.advance(1800);
+    assert.equal(bench.broker.metrics.messagesReceived, 1);
+    await bench.clock.advance(300);
+    assert.equal(bench.broker.metrics.messagesReceived, 2);
+  });
 
   for (const isStored of [false, true]) {
     test(`small holders have room after the pool has shrunk below the data: stored ${isStored}`, async () => {
