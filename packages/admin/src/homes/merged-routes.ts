@@ -3,12 +3,13 @@ import type { MemoryReport } from '@godwit/broker';
 import { isReserved } from '@godwit/broker/internal';
 import type { StatusAnswer } from '../broker-answers.ts';
 import type { Page, PageQuery } from '../http/pager.ts';
+import { Problem } from '../http/problem.ts';
 import { measuredAlarms } from '../metrics/alarm-metrics.ts';
 import { shownMetric } from '../routes/server-routes.ts';
 import { shownHolders } from '../stats/large-holders.ts';
 import type { LimitUse } from '../stats/limit-uses.ts';
 import { chainedPage } from './chained-page.ts';
-import { firstHome } from './home-calls.ts';
+import { firstHome, NoAnswer } from './home-calls.ts';
 import type { HomeReports } from './home-reports.ts';
 import { distinct, type HomeRequest, sumOf } from './home-request.ts';
 import {
@@ -127,14 +128,23 @@ function publish(
   return retain && !isReserved(topic) ? atHomeOf(request, topic) : request.here();
 }
 
-/** Runs a route on all homes, sums the field `count` of their answers, and joins the field `list`. */
+/**
+ * Runs a change on all homes, sums the field `count` of their answers, and joins the field `list`.
+ * A home that fails counts as missing, because the caller must learn what the others have changed.
+ * A home's refusal fails the request only if the others have changed nothing.
+ */
 function joined(count: string, list: string): Answer {
   return async request => {
-    const all = await request.all<Record<string, unknown>>();
-    return {
-      [count]: sumOf(all, ({ value }) => Number(value[count])),
-      [list]: all.flatMap(({ value }) => value[list]),
-    };
+    const problems: Problem[] = [];
+    const all = await request.gather(home =>
+      request.at<Record<string, unknown>>(home).catch((error: unknown) => {
+        if (error instanceof Problem && error.status < 500) problems.push(error);
+        throw new NoAnswer(home);
+      }),
+    );
+    const changed = sumOf(all, ({ value }) => Number(value[count]));
+    if (changed === 0 && problems.length > 0) throw problems[0];
+    return { [count]: changed, [list]: all.flatMap(({ value }) => value[list]) };
   };
 }
 
