@@ -99,6 +99,7 @@ for (const [event, expiry] of Object.entries({ ends: 0, 'goes offline': 60 })) {
     const whileHeld = await outgoingBytes();
     panel.stream.destroy();
     deepEqual([whileHeld > 15_000, await outgoingBytes()], [true, 0]);
+    deepEqual(world.brokers.get('a')!.metrics.messagesDroppedSlowClient, 1);
   });
 }
 

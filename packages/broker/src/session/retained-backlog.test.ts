@@ -91,9 +91,9 @@ test('a message that can never fit is sent at once, behind the held ones', () =>
   deepEqual([hold('a'), events], [false, ['a', 'b']]);
 });
 
-test('cleared messages are not sent', () => {
+test('cleared messages are counted as dropped, and not sent', () => {
   const { events, all, backlog, leave } = holding();
   backlog.clear();
   leave(2);
-  deepEqual([events, all.heldBytes], [[], 0]);
+  deepEqual([events, all.heldBytes], [Array(2).fill(OfferOutcome.slowClient), 0]);
 });

@@ -110,9 +110,10 @@ export class RetainedBacklog {
       this.#send(this.#shift());
   }
 
+  /** Drops and counts the held messages. */
   clear(): void {
-    this.#count(-this.#bytes);
-    this.#held = null;
+    while (this.#held !== null)
+      this.#session.dropped(this.#shift().message, OfferOutcome.slowClient);
   }
 
   get #removed(): number {
