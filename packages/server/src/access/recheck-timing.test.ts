@@ -155,7 +155,11 @@ test('only the authenticator that accepted a login is asked, also after reloads'
 });
 
 test('a login ends if a reload leaves only other authenticators of its source', async () => {
-  for (const configs of [[{ searchBase: 'staff' }], [{ query: 'a' }, { query: 'b' }]]) {
+  for (const configs of [
+    [{ searchBase: 'staff' }],
+    [{ listeners: ['public'] }, { searchBase: 'staff' }],
+    [{ query: 'a' }, { query: 'b' }],
+  ]) {
     const site = new Site();
     await site.connect('ada');
     site.rechecks.use(configs.map(config => site.source(config)));

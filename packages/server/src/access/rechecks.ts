@@ -220,11 +220,13 @@ export class Rechecks implements LoginEvents {
     const fields = { authenticator: login.source, clientId, username: shownUsername(username) };
     this.#sequence += 1;
     const sequence = this.#sequence;
+    const { isRemoved, opened } = login.origin;
+    const servesListener = opened.config.listeners?.includes(login.client.listener ?? '') ?? true;
     let verdict = originRemoved;
     try {
-      if (!login.origin.isRemoved) {
+      if (!isRemoved && servesListener) {
         metrics.rechecks += 1;
-        verdict = await login.origin.opened.authenticator.recheck!(login.client, login.loginName);
+        verdict = await opened.authenticator.recheck!(login.client, login.loginName);
       }
     } catch (error) {
       metrics.rechecksFailed += 1;
