@@ -7,6 +7,8 @@ import type { HomeServer } from '../../home/home-server.ts';
 /** A node's settings at the moment at which a server began to start. */
 export interface SettingsSnapshot {
   readonly source: Config | LoadedConfig;
+  /** Each running server had its own copy of the configuration, which a reload replaces. */
+  readonly copies: readonly (Config | LoadedConfig | null)[];
   readonly reloads: number;
 }
 
@@ -35,7 +37,12 @@ export class NodeSettings {
   }
 
   snapshot(): SettingsSnapshot {
-    return { source: this.source, reloads: this.#reloads };
+    const { source, servers } = this;
+    return {
+      source,
+      copies: [source, ...servers.map(({ loaded }) => loaded)],
+      reloads: this.#reloads,
+    };
   }
 
   /** Whether any key of the configuration has another value than in the snapshot. */
@@ -54,7 +61,7 @@ export class NodeSettings {
     const { source } = this;
     const hasChanged = this.differsFrom(atStart);
     this.servers = [...this.servers, server];
-    if (source === atStart.source && this.#reloads === atStart.reloads) return;
+    if (atStart.copies.includes(source) && this.#reloads === atStart.reloads) return;
     // The node's configuration is applied first, because the file may have been broken since.
     const applying = hasChanged && 'again' in source ? server.applyLoaded(source) : null;
     await Promise.allSettled([applying, server.reread()]);
