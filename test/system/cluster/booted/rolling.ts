@@ -160,8 +160,7 @@ async function run(): Promise<void> {
   await formReleasedCluster();
   await ledger.start();
   console.log('the released version runs');
-  const addGrace = `sed -i '/^\\[cluster]/a willGraceSeconds = 30' ${file}`;
-  const upgrade = await roll('upgrade', `${addGrace}; ${install} ./*.deb`);
+  const upgrade = await roll('upgrade', `${install} ./*.deb`);
   await machines[0].run('godwit cluster upgrade');
   const { endedSubscribers, ...restart } = await roll('restart', 'systemctl restart godwit');
   const crash = await roll('crash', 'systemctl kill --signal KILL godwit');
