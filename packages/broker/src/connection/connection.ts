@@ -183,6 +183,10 @@ export class Connection extends ReadingSide implements StreamHandlers, Outlet {
     // A link between the nodes of a cluster marks the error when it breaks as a whole.
     if (this.phase === Phase.open && error !== null && 'isLinkDown' in error) {
       this.reasonCode = ReasonCode.serverUnavailable;
+      this.explainEnd(
+        'unavailable',
+        'the node or thread that it had connected to has stopped, or is out of reach',
+      );
     }
     this.#leave();
     this.phase = Phase.closed;

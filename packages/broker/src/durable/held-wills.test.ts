@@ -1,6 +1,7 @@
-import { deepEqual } from 'node:assert/strict';
+import { deepEqual, match } from 'node:assert/strict';
 import { test } from 'node:test';
 import { PacketType } from '@godwit/protocol';
+import { Connection } from '../connection/connection.ts';
 import { durableWorld } from '../testing/durable-world.ts';
 import { HeldWills } from './held-wills.ts';
 
@@ -84,4 +85,18 @@ test('a value discards only the held wills of other clients that had gone before
     for (const _ of [1, 2]) wills.onRetained('t', publisher, atMs, isAfterLastRun);
     deepEqual([metrics.willsOutdated, wills.size, timers.size], [count, 1 - count, 1 - count]);
   }
+});
+
+test('a broken link between nodes holds the will, and is named as the cause', async t => {
+  const world = await durableWorld({ willGraceMs: 10_000 }, true);
+  const watch = await world.lasting({ clientId: 'watch' }, 'w/#');
+  const { mock } = t.mock.method(Connection.prototype, 'applyLimits');
+  await world.connected({ clientId: 'carried', will: gone });
+  const details: string[] = [];
+  world.broker.refusals.onEnd = ({ detail }) => details.push(detail);
+  (mock.calls[0].this as Connection).onClose(
+    Object.assign(new Error('reset'), { isLinkDown: true }),
+  );
+  await watch.expectNothing();
+  match(details.join(), /node or thread .* has stopped/);
 });

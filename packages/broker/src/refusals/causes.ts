@@ -192,7 +192,7 @@ export const causes: Readonly<Record<RefusalCause, CauseInfo>> = {
     codes: [ReasonCode.serverBusy],
   },
   unavailable: {
-    reason: 'An authenticator, a hook or the storage failed or timed out.',
+    reason: 'An authenticator, a hook, the storage or a link failed or timed out.',
     advice: 'See the log of the broker.',
     codes: [ReasonCode.serverUnavailable, ReasonCode.implementationSpecificError],
   },
