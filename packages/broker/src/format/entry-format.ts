@@ -26,6 +26,7 @@ import {
 import { layoutOf } from '../message/frame-cache.ts';
 import { Message } from '../message/message.ts';
 import { publishHeader } from '../message/publish-header.ts';
+import { readPublisher, storedPublisher } from '../message/stored-publisher.ts';
 import {
   readUint16,
   readUint32,
@@ -34,7 +35,6 @@ import {
   writeUint32,
   writeUint48,
 } from './numbers.ts';
-import { readPublisher, storedPublisher } from './stored-publisher.ts';
 
 const EntryFlag = {
   expires: 1,

@@ -15,8 +15,8 @@
 import type { QoS } from '@godwit/protocol';
 import { copyBytes, decodeUtf8, utf8Length, writeUtf8 } from '@godwit/protocol/internal';
 import type { ByteTable } from '@godwit/runtime/byte-table';
-import { storedPublisher } from '../format/stored-publisher.ts';
 import type { Message } from '../message/message.ts';
+import { storedPublisher } from '../message/stored-publisher.ts';
 
 const plainBytes = 20;
 const expiringBytes = 28;
