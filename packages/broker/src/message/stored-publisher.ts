@@ -1,4 +1,4 @@
-/** A hook or a token can give a client any name, but only an MQTT string can be stored. */
+/** Makes a retained message's publisher storable. A name from a hook or token may be no MQTT string. */
 import { decodeUtf8 } from '@godwit/protocol/internal';
 
 const bytesMax = 65_535;

@@ -55,7 +55,7 @@ class Systemd {
     return true;
   }
 
-  /** The units that are enabled, and run on the files as they are now. */
+  /** The systemd units that are enabled, and that run with the current files. */
   get upToDate(): string[] {
     return [...this.enabled]
       .filter(unit => this.running.get(unit) === unitsOnDisk() + read(configFile))

@@ -54,7 +54,7 @@ export class FakeWorker extends EventEmitter {
     this.emit('exit', 1);
   }
 
-  /** Runs an entry of `cluster/threads` on this thread, with `clock`, and with other logs than NATS. */
+  /** Runs a worker module of `cluster/threads` on the test's thread, with `clock` and without NATS. */
   load(entry: string, clock: Clock, connect: () => object): Promise<unknown> {
     FakeWorker.#loads += 1;
     const query = `?thread=${FakeWorker.#loads}`;

@@ -7,7 +7,7 @@ import type { Plant } from '../plant/plant.ts';
 import type { PlantClient, Role } from '../plant/plant-client.ts';
 import { Order } from './order.ts';
 
-/** The authors are on the home `a`, and the watchers on `w`. */
+/** The publishing clients are on home `a`, and the subscribing clients are on home `w`. */
 class Homes {
   readonly clock = new VirtualClock();
   readonly machines = ['a', 'w', 'other'].map(name => ({ name, isReady: true, hasRoom: true }));

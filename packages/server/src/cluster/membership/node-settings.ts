@@ -7,7 +7,7 @@ import type { HomeServer } from '../../home/home-server.ts';
 /** A node's settings at the moment at which a server began to start. */
 export interface SettingsSnapshot {
   readonly source: Config | LoadedConfig;
-  /** Each running server had its own copy of the configuration, which a reload replaces. */
+  /** The configuration objects of all running servers. Any other object comes from a later reload. */
   readonly copies: readonly (Config | LoadedConfig | null)[];
   readonly reloads: number;
 }
