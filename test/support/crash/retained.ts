@@ -96,7 +96,7 @@ export class RetainedStrand implements Strand {
 
   /** Checks a new subscriber's retained messages. @returns false if the broker died first */
   async #look(run: number): Promise<boolean> {
-    const { clock, faults } = this.#context;
+    const { clock, faults, hasHomes } = this.#context;
     this.#looks += 1;
     const clientId = `looker-${this.#looks}`;
     const seen = new Map<string, string>();
@@ -105,7 +105,7 @@ export class RetainedStrand implements Strand {
       ...{ clientId, version: 5, expirySeconds: 0, clock, faults },
       onMessage: ({ topic, payload, retain }) => {
         if (topic === clientId) isComplete = true;
-        else if (retain) seen.set(topic, payload.toString());
+        else if (retain || (hasHomes && !seen.has(topic))) seen.set(topic, payload.toString());
       },
     });
     const lookedMs = clock.monotonicMs();
@@ -116,7 +116,8 @@ export class RetainedStrand implements Strand {
     if ((await looker.connect(this.#port)) === null) return false;
     looker.subscribe(clientId, 1, () => {});
     looker.subscribe('r/#', 1, () => {
-      // This marker arrives after all retained messages.
+      // This marker follows the retained messages. With several homes, a topic that has just had a
+      // live message may be fetched again and come later, so that live message is checked instead.
       looker.publish({ topic: clientId, payload: Buffer.alloc(0), qos: 1 });
     });
     await waitFor(clock, () => isComplete || run !== this.#run, patienceMs);
