@@ -76,6 +76,20 @@ const rules = ['a', 'b'].map(
 const endOf = (client: MqttClient): Promise<unknown> =>
   new Promise(resolve => client.once('disconnect', packet => resolve(packet.reasonCode)));
 
+/** Without a setting, a client keeps its rights through a reload and a refusal. */
+async function followsOnlyCalls(source: Source, site: Site, signIn: () => Promise<MqttClient>) {
+  await source.set('b');
+  const client = await signIn();
+  const end = endOf(client);
+  await client.subscribeAsync('b');
+  await source.set('a');
+  await site.ctl('reload');
+  await rejects(client.publishAsync('a', '', { qos: 1 }), { code: 0x87 });
+  await client.publishAsync('b', '', { qos: 1 });
+  await site.ctl('recheck', 'ada');
+  equal(await end, 0x87);
+}
+
 for (const [type, start] of Object.entries(sources)) {
   test(`clients follow an authenticator of the type ${type}`, async t => {
     const fixture = new Fixture(t);
@@ -109,6 +123,10 @@ for (const [type, start] of Object.entries(sources)) {
         ids.map(() => 0x87),
       );
     };
+    // An HTTP source has no such default, because its recheckUrl turns rechecks on.
+    if (type !== 'http') await followsOnlyCalls(source, site, () => signIn(ids[0]));
+    configure('recheck = true');
+    await reload();
     await withdraw('a', reload);
     await withdraw('a', async () => match(await site.ctl('recheck', 'ada'), /rechecked: \d of 4/));
     await withdraw('a', async client => {

@@ -64,6 +64,14 @@ test('a check warns of users without rules, and of clients that would not reconn
   match(await check(t, login, []), /no rule binds.*unavailablePolicy.*is valid/s);
 });
 
+test('a check advises rechecks until a setting decides about them', async t => {
+  const decided = ['recheck = true', 'recheck = false', 'recheckSeconds = 60'];
+  const toml = `auth.unavailablePolicy = "refuse"${[...decided, ''].map(key => login + key).join('')}`;
+  const advice = (await check(t, toml, [])).match(/^advice: .*/gm)!;
+  equal(advice.length, 1);
+  match(advice[0], /add recheck = true to authenticators\.3 \(sql\)/);
+});
+
 test('a refused query is an error, but a database that is down is only a warning', async t => {
   await rejects(check(t, login, new Error('no such table')), /no such table/);
   const down = Object.assign(new Error('no route'), { kind: 'down' });

@@ -15,7 +15,7 @@ import {
   shownChanges,
   shownConfig,
 } from '@godwit/server/config';
-import { accessWarnings } from '@godwit/server/internal';
+import { accessWarnings, configAdvice } from '@godwit/server/internal';
 import { Command } from 'commander';
 import { append } from '../arguments/append.ts';
 import { checkDatabases } from '../check-databases.ts';
@@ -32,10 +32,6 @@ interface Values {
   readonly json?: boolean;
   readonly jsonSchema?: boolean;
 }
-
-const closeAdvice =
-  'advice: set auth.unavailablePolicy = "close". Otherwise MQTT.js and Zigbee2MQTT never reconnect ' +
-  'after a temporary refusal, such as during overload. Write "refuse" to keep the reason codes.\n';
 
 export function configCommand(): CliCommand {
   const parser = new Command('godwit config')
@@ -113,7 +109,7 @@ async function check([file]: readonly (string | undefined)[], values: Values): P
   } catch (error) {
     process.stderr.write(`warning: sys.alarmWebhook cannot be used: ${(error as Error).message}\n`);
   }
-  if (config.auth.unavailablePolicy === undefined) process.stderr.write(closeAdvice);
+  for (const advice of configAdvice(config)) process.stderr.write(`advice: ${advice}\n`);
   const certificates = configuredCertificates(config);
   const { try: username, clientId = username } = values;
   const client =

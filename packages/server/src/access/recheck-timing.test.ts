@@ -47,7 +47,10 @@ class Site {
       return answer();
     };
     const forget = (username: string) => this.forgotten.push(username);
-    return { authenticator: { name, recheck, forget }, config: { query: 'q', ...config } };
+    return {
+      authenticator: { name, recheck, forget },
+      config: { query: 'q', recheck: true, ...config },
+    };
   }
 
   async connect(name: string, { authenticator } = this.first) {
@@ -79,6 +82,42 @@ test('only an accepted login of a source that can be asked is followed', async (
   const decision: Json = { answer, acceptedBy: jwt.authenticator };
   equal(await rechecks.follow({} as Json, decision), decision);
 });
+
+/** Each cause of a recheck. A client that is still signing in is not yet among the connected ones. */
+const causes: Record<string, (site: Site, login: FollowedLogin) => unknown> = {
+  call: site => site.rechecks.request('ada'),
+  reload: site => site.rechecks.request(),
+  refusal: (_, login) => login.beforeRefusal(),
+  callDuringLogin: (site, login) => duringLogin(site, login, ['ada', undefined]),
+  reloadDuringLogin: (site, login) => duringLogin(site, login, ['bob', undefined]),
+};
+
+async function duringLogin(site: Site, login: FollowedLogin, names: (string | undefined)[]) {
+  site.clients.clear();
+  for (const name of names) await site.rechecks.request(name);
+  site.rechecks.onReauthorize(login);
+}
+
+for (const [config, expected] of [
+  [{}, ['call', 'callDuringLogin']],
+  [{ recheckSeconds: 0 }, ['call', 'callDuringLogin']],
+  [{ query: undefined, searchBase: 'dc=example' }, ['call', 'callDuringLogin']],
+  [{ recheck: true }, Object.keys(causes)],
+  [{ recheckSeconds: 60 }, Object.keys(causes)],
+  [{ query: undefined, recheckUrl: 'http://127.0.0.1' }, Object.keys(causes)],
+  [{ recheck: false, recheckUrl: 'http://127.0.0.1' }, []],
+] as const) {
+  test(`the causes of a recheck with ${JSON.stringify(config)}`, async () => {
+    const found: string[] = [];
+    for (const [name, cause] of Object.entries(causes)) {
+      const site = new Site({ recheck: undefined, ...config });
+      await cause(site, await site.connect('ada'));
+      await site.clock.advance(100);
+      if (site.asked.length > 0) found.push(name);
+    }
+    deepEqual(found, expected);
+  });
+}
 
 test('each interval reauthorizes the changed clients together, and no others', async () => {
   const site = new Site({ recheckSeconds: 10 });

@@ -8,7 +8,7 @@ import { shownUsername } from '@godwit/broker/internal';
 import { ReasonCode } from '@godwit/protocol';
 import type { Clock, Timer } from '@godwit/runtime';
 import type { AttributeConfig } from '../config/config.ts';
-import { hasRechecks } from '../config/sections/authenticator-keys.ts';
+import { hasAutomaticRechecks, hasRechecks } from '../config/sections/authenticator-keys.ts';
 import type { FrontEnd } from '../listeners/front-end.ts';
 import { FrequentLog } from '../log/frequent-log.ts';
 import type { Opened } from './authenticator-set.ts';
@@ -45,6 +45,9 @@ const originRemoved: Verdict = {
   why: 'its authenticator was removed or replaced',
 };
 
+const isAutomatic = ({ origin }: FollowedLogin): boolean =>
+  hasAutomaticRechecks(origin.opened.config);
+
 export class Rechecks implements LoginEvents {
   readonly #clock: Clock;
   /** The attributes of logins that are copied into sessions. */
@@ -55,6 +58,8 @@ export class Rechecks implements LoginEvents {
   readonly #origins = new LoginOrigins();
   /** The sequence number of the last request about each user; undefined stands for all users. */
   readonly #requestedAt = new Map<string | undefined, number>();
+  /** The sequence number of the last request without a user name. */
+  #reloadedAt = 0;
   #opened: readonly Opened[] = [];
   #host: Host | undefined;
   /** Orders logins, requests and rechecks. */
@@ -146,16 +151,19 @@ export class Rechecks implements LoginEvents {
     return { ...decision, answer: { ...answer, identity: login.identity() } };
   }
 
-  /** Rechecks the connected clients of one user, or of all users. */
+  /** Rechecks the connected clients of one user, or else all clients that have automatic rechecks. */
   async request(username?: string): Promise<RecheckReport> {
     this.#forget(username);
     if (this.#queues.size === 0) return { clients: 0, pending: 0 };
-    const key = this.#requestedAt.size < requestedNamesMax ? username : undefined;
-    if (key === undefined) this.#requestedAt.clear();
     this.#sequence += 1;
-    this.#requestedAt.set(key, this.#sequence);
-    const logins = this.#connected(
-      ({ client }) => username === undefined || client.username === username,
+    if (username === undefined) this.#reloadedAt = this.#sequence;
+    else {
+      const key = this.#requestedAt.size < requestedNamesMax ? username : undefined;
+      if (key === undefined) this.#requestedAt.clear();
+      this.#requestedAt.set(key, this.#sequence);
+    }
+    const logins = this.#connected(login =>
+      username === undefined ? isAutomatic(login) : login.client.username === username,
     );
     let pending = logins.length;
     const results = logins.map(async login => {
@@ -168,7 +176,7 @@ export class Rechecks implements LoginEvents {
   }
 
   beforeRefusal(login: FollowedLogin): Promise<void> | undefined {
-    const queue = this.#queueOf(login);
+    const queue = isAutomatic(login) ? this.#queueOf(login) : undefined;
     // A right that a change has just withdrawn must end at once.
     if (queue === undefined || login === this.#reauthorizing || !this.#isConnected(login))
       return undefined;
@@ -193,9 +201,11 @@ export class Rechecks implements LoginEvents {
       this.#reauthorizing = undefined;
     });
     // A request misses the clients that have read their rights, but are still signing in.
-    const isMissed = [undefined, login.client.username].some(
-      name => (this.#requestedAt.get(name) ?? 0) > login.sequence,
-    );
+    const isMissed = [
+      isAutomatic(login) ? this.#reloadedAt : 0,
+      this.#requestedAt.get(undefined) ?? 0,
+      this.#requestedAt.get(login.client.username) ?? 0,
+    ].some(sequence => sequence > login.sequence);
     if (isMissed && !this.#isConnected(login)) void this.#add(login, true);
   }
 

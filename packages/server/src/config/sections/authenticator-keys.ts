@@ -72,7 +72,7 @@ export interface AuthenticatorConfig {
   readonly ca?: string | undefined;
 }
 
-/** Whether the authenticator is asked again about its connected clients. */
+/** Whether the authenticator can be asked again about its connected clients. */
 export function hasRechecks({
   recheck,
   query,
@@ -80,6 +80,12 @@ export function hasRechecks({
   recheckUrl,
 }: AuthenticatorConfig): boolean {
   return recheck !== false && (query ?? searchBase ?? recheckUrl) !== undefined;
+}
+
+/** Whether reloads and refusals cause rechecks. That needs a setting, because it ends one-time logins. */
+export function hasAutomaticRechecks(config: AuthenticatorConfig): boolean {
+  const { recheck, recheckSeconds, recheckUrl } = config;
+  return hasRechecks(config) && Boolean(recheck || recheckSeconds || recheckUrl);
 }
 
 export const authenticatorKeys: Keys<AuthenticatorConfig, AuthenticatorType> = {
@@ -251,7 +257,8 @@ export const authenticatorKeys: Keys<AuthenticatorConfig, AuthenticatorType> = {
     only: ['http', 'ldap', 'sql'],
     help:
       'For `sql`, `ldap` with `searchBase`, and `http` with `recheckUrl`: ask again about connected ' +
-      'clients on a reload, on `godwit ctl recheck` and before a refusal. Default: true.',
+      'clients on a reload and before a refusal. `recheckSeconds` and `recheckUrl` imply true. ' +
+      'Without a value, only `godwit ctl recheck` asks again; false turns that off too.',
   },
   recheckUrl: {
     type: text(1024),
