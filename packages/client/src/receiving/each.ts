@@ -141,7 +141,7 @@ class Handlers implements Consumer, Reader {
           'verdict',
         );
       }
-      if (verdict ? verdict !== 'retry' : !isFromOutage) throw error;
+      if (verdict === 'stop' || (verdict !== 'retry' && !isFromOutage)) throw error;
     } catch (fatal) {
       this.#failure ??= { error: fatal };
       this.#isBlocked = true;

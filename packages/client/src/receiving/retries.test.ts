@@ -65,6 +65,24 @@ for (const [title, error, isRetried] of [
   });
 }
 
+for (const [title, verdict, runs] of [
+  ['nothing', undefined, 3],
+  ['a promise', Promise.resolve(), 3],
+  ['a number', 1, 3],
+  ["'stop'", 'stop', 1],
+] as const) {
+  test(`in an outage, an onError that returns ${title} leads to ${runs} run(s)`, async t => {
+    const first = Promise.withResolvers();
+    const { client, clock, calls } = await handling(t, call => call === 1 && first.promise, {
+      onError: () => verdict as never,
+    });
+    await client.drop();
+    first.reject(new MqttError('timeout'));
+    await clock.advance(3000);
+    equal(calls.length, runs);
+  });
+}
+
 test('a missing responder is retried only during the minute after a reconnect', async t => {
   const error = new MqttError('no-responder');
   const { client, clock, errors } = await handling(t, call => call > 2 && Promise.reject(error));
