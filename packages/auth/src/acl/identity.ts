@@ -46,15 +46,17 @@ export interface Revision extends Pick<IdentityOptions, 'rules'> {
   readonly alsoFrom?: string | undefined;
 }
 
+/** Hooks may log or copy an identity, so its attributes are an own property and its internals are not. */
 export class Identity {
   readonly source: string;
   readonly isAnonymous: boolean;
+  declare readonly attributes: Readonly<Record<string, string>>;
   readonly revision: IdentityOptions['revision'];
   readonly stillHolds: () => boolean;
   readonly oldPasswordUntilMs: IdentityOptions['oldPasswordUntilMs'];
-  readonly passwordDigest: IdentityOptions['passwordDigest'];
-  readonly recheck: IdentityOptions['recheck'];
-  readonly #attributes: Readonly<Record<string, string>>;
+  readonly #passwordDigest: IdentityOptions['passwordDigest'];
+  readonly #recheck: IdentityOptions['recheck'];
+  readonly #loginAttributes: Identity['attributes'];
   readonly #groups: () => readonly string[];
   readonly #rules: IdentityOptions['rules'];
 
@@ -63,17 +65,28 @@ export class Identity {
     this.isAnonymous = options.isAnonymous ?? false;
     const { groups = [] } = options;
     this.#groups = typeof groups === 'function' ? groups : () => groups;
-    this.passwordDigest = options.passwordDigest;
-    this.recheck = options.recheck;
-    this.#attributes = options.attributes ?? {};
+    this.#passwordDigest = options.passwordDigest;
+    this.#recheck = options.recheck;
+    this.#loginAttributes = options.attributes ?? {};
+    if (options.recheck)
+      Object.defineProperty(this, 'attributes', { get: this.#newestAttributes, enumerable: true });
+    else this.attributes = this.#loginAttributes;
     this.#rules = options.rules;
     this.revision = options.revision;
     this.oldPasswordUntilMs = options.oldPasswordUntilMs;
     this.stillHolds = options.stillHolds ?? (() => true);
   }
 
-  get attributes(): Readonly<Record<string, string>> {
-    return (this.recheck && this.revision?.()?.newAttributes) ?? this.#attributes;
+  #newestAttributes(): Identity['attributes'] {
+    return this.revision?.()?.newAttributes ?? this.#loginAttributes;
+  }
+
+  get passwordDigest(): IdentityOptions['passwordDigest'] {
+    return this.#passwordDigest;
+  }
+
+  get recheck(): IdentityOptions['recheck'] {
+    return this.#recheck;
   }
 
   get groups(): readonly string[] {
