@@ -90,6 +90,12 @@ const causes: Record<string, (site: Site, login: FollowedLogin) => unknown> = {
   refusal: (_, login) => login.beforeRefusal(),
   callDuringLogin: (site, login) => duringLogin(site, login, ['ada', undefined]),
   reloadDuringLogin: (site, login) => duringLogin(site, login, ['bob', undefined]),
+  manyCallsDuringLogin: (site, login) =>
+    duringLogin(
+      site,
+      login,
+      Array.from({ length: 10_001 }, (_, at) => `user-${at}`),
+    ),
 };
 
 async function duringLogin(site: Site, login: FollowedLogin, names: (string | undefined)[]) {

@@ -38,7 +38,7 @@ const requestWaitMs = 2000;
 const collectMs = 100;
 /** A request about more clients than this does not overtake the waiting rechecks. */
 const urgentClientsMax = 100;
-/** Upper bound on the names in `#requestedAt`. At the limit, one entry for all users replaces them. */
+/** Upper bound on the names in `#requestedAt`. At the limit, `#allRequestedAt` replaces them. */
 const requestedNamesMax = 10_000;
 const originRemoved: Verdict = {
   verdict: 'deny',
@@ -56,10 +56,10 @@ export class Rechecks implements LoginEvents {
   readonly #queues = new Map<string, RecheckQueue<FollowedLogin>>();
   readonly #intervals = new Map<LoginOrigin, Timer>();
   readonly #origins = new LoginOrigins();
-  /** The sequence number of the last request about each user; undefined stands for all users. */
+  /** The sequence number of the last request about each user. */
   readonly #requestedAt = new Map<string | undefined, number>();
-  /** The sequence number of the last request without a user name. */
-  #reloadedAt = 0;
+  /** The sequence number of the last request about all clients with automatic rechecks. */
+  #allRequestedAt = 0;
   #opened: readonly Opened[] = [];
   #host: Host | undefined;
   /** Orders logins, requests and rechecks. */
@@ -156,12 +156,10 @@ export class Rechecks implements LoginEvents {
     this.#forget(username);
     if (this.#queues.size === 0) return { clients: 0, pending: 0 };
     this.#sequence += 1;
-    if (username === undefined) this.#reloadedAt = this.#sequence;
-    else {
-      const key = this.#requestedAt.size < requestedNamesMax ? username : undefined;
-      if (key === undefined) this.#requestedAt.clear();
-      this.#requestedAt.set(key, this.#sequence);
-    }
+    const isFull = this.#requestedAt.size >= requestedNamesMax;
+    if (isFull) this.#requestedAt.clear();
+    if (isFull || username === undefined) this.#allRequestedAt = this.#sequence;
+    if (username !== undefined) this.#requestedAt.set(username, this.#sequence);
     const logins = this.#connected(login =>
       username === undefined ? isAutomatic(login) : login.client.username === username,
     );
@@ -201,11 +199,9 @@ export class Rechecks implements LoginEvents {
       this.#reauthorizing = undefined;
     });
     // A request misses the clients that have read their rights, but are still signing in.
-    const isMissed = [
-      isAutomatic(login) ? this.#reloadedAt : 0,
-      this.#requestedAt.get(undefined) ?? 0,
-      this.#requestedAt.get(login.client.username) ?? 0,
-    ].some(sequence => sequence > login.sequence);
+    const isMissed =
+      (this.#requestedAt.get(login.client.username) ?? 0) > login.sequence ||
+      (isAutomatic(login) && this.#allRequestedAt > login.sequence);
     if (isMissed && !this.#isConnected(login)) void this.#add(login, true);
   }
 
