@@ -1,6 +1,6 @@
 /** Names the settings that suit most installations, but are off so that an upgrade changes nothing. */
-import type { Config } from './config.ts';
-import { hasAutomaticRechecks, hasRechecks } from './sections/authenticator-keys.ts';
+import type { Config } from '../config.ts';
+import { hasAutomaticRechecks, hasRechecks } from '../sections/authenticator-keys.ts';
 
 /** Gives advice on each such setting that has no value yet. */
 export function* configAdvice({ auth, authenticators }: Config): Generator<string> {
