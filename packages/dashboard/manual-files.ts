@@ -3,7 +3,13 @@ import { globSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Plugin } from 'vite';
 
-const patterns = ['docs/**/*.md', 'CHANGELOG.md', 'packages/client/README.md'];
+const patterns = [
+  'docs/**/*.md',
+  'CHANGELOG.md',
+  'bench/README.md',
+  'packages/{client,storage,transport}/README.md',
+  'distribution/monitoring/*',
+];
 
 /** @param root the root of the repository */
 export function manualFiles(root: string): Plugin {

@@ -4,7 +4,7 @@
  */
 
 import { deepEqual, equal, match, ok, rejects } from 'node:assert/strict';
-import { readdirSync, statSync } from 'node:fs';
+import { readdirSync, readFileSync, statSync } from 'node:fs';
 import { appendFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { suite, test } from 'node:test';
@@ -73,6 +73,16 @@ suite('dashboard', { skip: chromiumMissing }, () => {
     await page.getByRole('link', { name: 'TLS › OCSP stapling' }).click();
     await page.getByRole('heading', { name: 'OCSP stapling' }).waitFor();
     await page.waitForFunction('scrollY > 0');
+    await visitor.goTo('/manual?page=CHANGELOG.md&at=before-you-upgrade-1');
+    await page.locator('[data-anchor="before-you-upgrade-1"]').waitFor();
+    await visitor.goTo('/manual?page=docs/operate/monitoring.md');
+    for (const name of ['alerts.yaml', 'grafana.json']) {
+      const saving = page.waitForEvent('download');
+      await page.getByRole('link', { name }).click();
+      const saved = await saving;
+      equal(saved.suggestedFilename(), name);
+      match(readFileSync(await saved.path(), 'utf8'), /godwit_/);
+    }
     await visitor.goTo('/manual?page=../api/v1/users');
     await page.getByText('The manual has no page').waitFor();
     deepEqual(visitor.complaints, []);

@@ -1,8 +1,8 @@
 /** The section of the manual that explains each alarm and each cause of a refusal. */
-import type { AlarmName } from '@godwit/admin';
+import type { Alarm, AlarmName } from '@godwit/admin';
 import type { RefusalCause } from '@godwit/broker';
 
-export const limitsSection = 'operate/limits.md#what-a-client-notices';
+const limitsSection = 'operate/limits.md#what-a-client-notices';
 const connecting = 'operate/troubleshooting.md#a-client-cannot-stay-connected';
 const overload = 'operate/limits.md#overload';
 const fullDisk = 'concepts/durability.md#a-full-or-failing-disk';
@@ -65,3 +65,19 @@ export const refusalSections: Readonly<Record<RefusalCause, string>> = {
   administrator: 'reference/access.md#audit-log',
   other: connecting,
 };
+
+export function alarmSection({
+  name,
+  code,
+  facts,
+}: Pick<Alarm, 'name' | 'code' | 'facts'>): string {
+  if (code === 'flow-all-paused') return 'guides/running-flows.md#copies-of-the-data';
+  if (code === 'backup-failed' && ['missing', 'foreign'].includes(String(facts?.state)))
+    return 'operate/storage.md#when-a-disk-is-missing';
+  return alarmSections[name] ?? limitsSection;
+}
+
+/** *Not authorized* usually means a missing login for a connection, and a missing rule otherwise. */
+export function refusalSection(kind: string, cause: RefusalCause): string {
+  return kind === 'connect' && cause === 'not_authorized' ? connecting : refusalSections[cause];
+}

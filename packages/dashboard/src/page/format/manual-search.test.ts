@@ -1,7 +1,7 @@
 import { deepEqual, equal, match, ok } from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
-import { alarmSections, refusalSections } from './manual-places.ts';
+import { alarmSection, alarmSections, refusalSection, refusalSections } from './manual-places.ts';
 import { searchSections, sectionsOf } from './manual-search.ts';
 
 const page = `# Limits
@@ -39,8 +39,36 @@ test('a hit has its anchor, and the text around the first word', () => {
   match(text, /^… (Filler\. ){7}Read \$SYS\/# for it\.$/);
 });
 
+test('a repeated heading has its own anchor, and the headings above it in its title', () => {
+  const found = sectionsOf('CHANGELOG.md', '<!-- x -->\n# Log\n## 2\n### New\n## 1\n### New\n');
+  deepEqual(
+    found.map(({ title, anchor }) => `${title} #${anchor}`),
+    ['Log #log', 'Log › 2 #2', 'Log › 2 › New #new', 'Log › 1 #1', 'Log › 1 › New #new-1'],
+  );
+});
+
+const backupSection = (state: string) =>
+  alarmSection({ name: 'backup', code: 'backup-failed', facts: { state } });
+const chosen = [
+  [alarmSection({ name: 'flow', code: 'flow-all-paused' }), /#copies-of-the-data/],
+  [alarmSection({ name: 'flow', facts: { state: 'missing' } }), /#watch-and-steer/],
+  [alarmSection({ name: 'retainedRefused' }), /limits/],
+  [backupSection('missing'), /#when-a-disk-is-missing/],
+  [backupSection('foreign'), /#when-a-disk-is-missing/],
+  [backupSection('damaged'), /#back-up/],
+  [refusalSection('connect', 'not_authorized'), /troubleshooting/],
+  [refusalSection('publish', 'not_authorized'), /authorization/],
+  [refusalSection('connect', 'busy'), /#overload/],
+] as const;
+
+test('a case with a section of its own links to that section', () => {
+  for (const [place, expected] of chosen) match(place, expected);
+});
+
 test('the section of every alarm and refusal exists', () => {
-  for (const place of [alarmSections, refusalSections].flatMap(Object.values)) {
+  for (const place of [alarmSections, refusalSections, chosen.map(([one]) => one)].flatMap(
+    Object.values,
+  )) {
     const [path, wanted] = place.split('#');
     const text = readFileSync(new URL(`../../../../../docs/${path}`, import.meta.url), 'utf8');
     ok(!wanted || sectionsOf(path, text).some(({ anchor }) => anchor === wanted), place);

@@ -2,7 +2,7 @@
 
 export interface Section {
   readonly page: string;
-  /** The page's title, followed by the section's own. */
+  /** The headings above the section, followed by its own. */
   readonly title: string;
   readonly anchor: string;
   readonly text: string;
@@ -12,24 +12,35 @@ const hitsMax = 30;
 const wordsMax = 12;
 const excerptLength = 220;
 
-/** The anchor that GitHub gives a heading. */
-export function anchorOf(heading: string): string {
-  return heading
-    .toLowerCase()
-    .replace(/[^\w\s-]/g, '')
-    .trim()
-    .replace(/\s/g, '-');
+/** Gives the headings of one page their anchors as GitHub does, which numbers a repeated heading. */
+export class Anchors {
+  readonly #counts = new Map<string, number>();
+
+  next(heading: string): string {
+    const anchor = heading
+      .toLowerCase()
+      .replace(/[^\w\s-]/g, '')
+      .trim()
+      .replace(/\s/g, '-');
+    const count = this.#counts.get(anchor) ?? 0;
+    this.#counts.set(anchor, count + 1);
+    return count === 0 ? anchor : `${anchor}-${count}`;
+  }
 }
 
 export function sectionsOf(page: string, markdown: string): Section[] {
   // A comment in a code block looks like a heading.
   const indented = markdown.replace(/^```.*?^```/gms, block => block.replace(/^#/gm, ' #'));
   const sections: Section[] = [];
-  for (const part of indented.split(/^#+ /m).slice(1)) {
-    const [heading] = part.split('\n', 1);
-    const title = plainText(sections[0] ? `${sections[0].title} › ${heading}` : heading);
-    const text = plainText(part.slice(heading.length));
-    sections.push({ page, title, anchor: anchorOf(heading), text });
+  const anchors = new Anchors();
+  let headings: string[] = [];
+  for (const part of indented.split(/^(?=#+ )/m)) {
+    const [line, level, heading] = /^(#+) (.*)/.exec(part) ?? [];
+    if (line === undefined) continue;
+    headings = [...headings.slice(0, level.length - 1), heading];
+    const title = plainText(headings.join(' › '));
+    const text = plainText(part.slice(line.length));
+    sections.push({ page, title, anchor: anchors.next(heading), text });
   }
   return sections;
 }
@@ -55,7 +66,7 @@ function scoreOf({ page, title, text }: Section, patterns: readonly RegExp[]): n
     pattern => (title.match(pattern) ? 5 : 0) + Math.min(3, text.match(pattern)?.length ?? 0),
   );
   if (scores.includes(0)) return 0;
-  const isBackground = /\/(adr|internals)\/|CHANGELOG|reference\/conformance/.test(page);
+  const isBackground = /\/(adr|internals)\/|^bench|CHANGELOG|reference\/conformance/.test(page);
   return scores.reduce((sum, score) => sum + score, 0) / (isBackground ? 10 : 1);
 }
 

@@ -5,7 +5,7 @@ import type { Alarm } from '../api/answers.ts';
 import { api } from '../api/api.ts';
 import { request } from '../api/request.ts';
 import { alarmFixes, type Fix, showsNextStep } from '../format/alarm-fix.ts';
-import { alarmSections, limitsSection } from '../format/manual-places.ts';
+import { alarmSection } from '../format/manual-places.ts';
 import { shortTime } from '../format/times.ts';
 import { sentence } from '../format/units.ts';
 import { alarms } from '../live/alarms.ts';
@@ -86,7 +86,7 @@ function AlarmItem(alarm: Alarm) {
         <p class="small">
           {since && `Since ${shortTime(Date.parse(since), systemClock.wallMs())}. `}
           {nextStep && showsNextStep(alarm) && `Next step: ${nextStep}. `}
-          <ManualLink to={alarmSections[name] ?? limitsSection} />
+          <ManualLink to={alarmSection(alarm)} />
         </p>
       </div>
       {name === 'drain' ? (

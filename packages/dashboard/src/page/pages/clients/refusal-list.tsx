@@ -5,7 +5,7 @@ import { useState } from 'preact/hooks';
 import type { RefusedAnswer } from '../../api/answers.ts';
 import { api } from '../../api/api.ts';
 import { nullIfMissing } from '../../api/request.ts';
-import { refusalSections } from '../../format/manual-places.ts';
+import { refusalSection } from '../../format/manual-places.ts';
 import {
   denyingRule,
   isAllowable,
@@ -121,7 +121,7 @@ function Story(row: RefusedAnswer) {
       )}
       {!isExplained && rights === '' && <p class="quiet small">{advice}</p>}
       <p class="quiet small">
-        {facts.filter(Boolean).join(' · ')} · <ManualLink to={refusalSections[cause]} />
+        {facts.filter(Boolean).join(' · ')} · <ManualLink to={refusalSection(kind, cause)} />
       </p>
     </div>
   );

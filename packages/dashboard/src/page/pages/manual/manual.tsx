@@ -25,7 +25,9 @@ async function allPages(): Promise<string[]> {
 }
 
 async function allSections(): Promise<Section[]> {
-  const loads = (await allPages()).map(async page => sectionsOf(page, await textOf(page)));
+  const loads = (await allPages())
+    .filter(page => page.endsWith('.md'))
+    .map(async page => sectionsOf(page, await textOf(page)));
   return (await Promise.all(loads)).flat();
 }
 

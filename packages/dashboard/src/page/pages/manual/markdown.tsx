@@ -2,18 +2,22 @@
 import { Lexer, type MarkedToken, type Token, type Tokens } from 'marked';
 import { type ComponentChild, h } from 'preact';
 import { useMemo } from 'preact/hooks';
-import { anchorOf } from '../../format/manual-search.ts';
+import { Anchors } from '../../format/manual-search.ts';
 import { linkTo } from '../../router.ts';
 
 interface Source {
   readonly page: string;
-  /** All pages of the manual. A link to another file of the repository becomes text. */
+  /** All files of the manual. A link to another file of the repository becomes text. */
   readonly pages: readonly string[];
   readonly text: string;
+  readonly anchors: Anchors;
 }
 
-export function Markdown(source: Source) {
-  const elements = useMemo(() => all(Lexer.lex(source.text), source), [source.text]);
+export function Markdown(source: Omit<Source, 'anchors'>) {
+  const elements = useMemo(
+    () => all(Lexer.lex(source.text), { ...source, anchors: new Anchors() }),
+    [source.text],
+  );
   return <article class="manual">{elements}</article>;
 }
 
@@ -25,7 +29,7 @@ function one(token: MarkedToken, source: Source): ComponentChild {
   const inner = 'tokens' in token && token.tokens ? all(token.tokens, source) : undefined;
   switch (token.type) {
     case 'heading':
-      return h(`h${token.depth}`, { 'data-anchor': anchorOf(token.text) }, inner);
+      return h(`h${token.depth}`, { 'data-anchor': source.anchors.next(token.text) }, inner);
     case 'paragraph':
       return <p>{inner}</p>;
     case 'list':
@@ -72,5 +76,7 @@ function link(href: string, label: ComponentChild, { page, pages }: Source): Com
   if (href.includes(':')) return label;
   const { pathname, hash } = new URL(href, `file:///${page}`);
   const target = { page: pathname.slice(1), at: hash.slice(1) };
-  return pages.includes(target.page) ? <a href={linkTo('/manual', target)}>{label}</a> : label;
+  if (!pages.includes(target.page)) return label;
+  if (target.page.endsWith('.md')) return <a href={linkTo('/manual', target)}>{label}</a>;
+  return h('a', { href: `manual/${target.page}`, download: '' }, label);
 }
