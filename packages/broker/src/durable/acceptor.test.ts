@@ -65,3 +65,17 @@ test('a QoS 2 message that waited for room in vain is taken when it is sent agai
   await back.expect(PacketType.pubrec);
   await client.expect({ type: PacketType.publish, topic: 'a' });
 });
+
+test('storage latency is measured for a retained QoS 1 message without subscribers', async () => {
+  const engine = new HandEngine(false);
+  const { broker, clock, connected } = testBroker({ engine });
+  await broker.start();
+  const publisher = await connected();
+  publisher.send(publishOf('a', 'one', { qos: 1, retain: true }));
+  await publisher.expectNothing();
+  await clock.advance(250);
+  engine.sync();
+  await publisher.expect(PacketType.puback);
+  const { count, sum } = broker.latencies.storage;
+  assert.deepEqual({ count, sum }, { count: 1, sum: 0.25 });
+});

@@ -1,6 +1,6 @@
 import { deepEqual, equal, match, ok } from 'node:assert/strict';
 import { test } from 'node:test';
-import { PacketType } from '@godwit/protocol';
+import { PacketType, ReasonCode } from '@godwit/protocol';
 import type { ConnectAttempt } from '../hooks/hook-types.ts';
 import { testBroker } from '../testing/test-broker.ts';
 
@@ -139,4 +139,20 @@ test('packets behind a waiting CONNECT count as memory of its login', async () =
   for (let n = 0; n < 140; n += 1) (await dial()).stream.write(early);
   await settle();
   ok(broker.metrics.connectsCut > 0);
+});
+
+test("a method's challenge ends the wait, so a silent client times out", async () => {
+  const next = async (_: unknown, attempt?: ConnectAttempt) => {
+    attempt!.onWait!();
+    return { reasonCode: ReasonCode.continueAuthentication };
+  };
+  const { broker, clock, client } = testBroker({
+    limits: { connectTimeoutMs: 2000 },
+    hooks: { authMethods: [{ name: 'M', begin: () => ({ next }) }] },
+  });
+  await client()
+    .connect({ properties: { authenticationMethod: 'M' } })
+    .catch(() => {});
+  await clock.advance(4000);
+  equal(broker.metrics.connectTimeouts, 1);
 });

@@ -62,3 +62,16 @@ for (const way of ['code', 'close'] as const) {
     assert.equal(restarts.published().length, 1);
   });
 }
+
+test('a drain waits for the retry of a refused message if the last retry succeeded', async t => {
+  const { restarts, server, client, store } = await device(t, 'code');
+  await store('bad', '1');
+  server.way = undefined;
+  await restarts.pass(200);
+  server.way = 'code';
+  await store('bad', '2');
+  server.way = undefined;
+  void client.close({ drain: true });
+  await restarts.pass(3_000);
+  assert.deepEqual([server.accepted, client.state], [['1', '2'], 'closed']);
+});

@@ -59,3 +59,14 @@ test('finds every edge after any adding and removing, and takes no new nodes for
     }),
   );
 });
+
+test('a reused node keeps no link to its former sibling', () => {
+  const table = new NodeTable(0);
+  const removed = table.add(root, 3);
+  const sibling = table.add(root, 4);
+  table.remove(removed);
+  const reused = table.add(sibling, 5);
+  assert.equal(reused, removed);
+  table.remove(reused);
+  assert.equal(table.isBare(sibling), true);
+});
