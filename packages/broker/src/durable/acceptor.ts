@@ -202,6 +202,8 @@ export class Acceptor {
     const receivers = this.#receivers.slice(0, this.#count);
     const targets = this.#targets.bytes.slice(0, this.#targets.end);
     const { arrivalMs } = this;
+    const { clock } = this.#context;
+    const leadMs = clock.leadMs();
     return () => {
       this.begin(kept);
       const view = EntryView.ofTargets(targets, receivers.length);
@@ -216,7 +218,8 @@ export class Acceptor {
           view.share,
         );
       }
-      this.arrivalMs = arrivalMs;
+      // If the calendar was set forward during the wait, that must not make the message older.
+      this.arrivalMs = arrivalMs && arrivalMs + Math.max(0, leadMs - clock.leadMs());
       const accepted = this.commit(kept, retained, publisher, packetId);
       this.arrivalMs = 0;
       return accepted !== Accepted.refused;

@@ -15,6 +15,7 @@ import { Fifo } from '../../load/fifo.ts';
 import type { Message } from '../../message/message.ts';
 import type { PublishRun } from '../../message/publish-run.ts';
 import { releaseSoon } from '../../message/release-soon.ts';
+import { ClockLeads } from '../../reader/clock-leads.ts';
 import { demand, type ForwardedMessage, Lane, type LaneNumbers, packetOf } from '../wire/frames.ts';
 import type { MeshContext } from './mesh-context.ts';
 
@@ -71,6 +72,9 @@ export class PeerQueue implements SessionReader {
   #inFlightBytes = 0;
   #memoryBytes = 0;
   #lastMemory = 0;
+  /** The jumps of the calendar in this run, which must not count as the age of a stored message. */
+  readonly #leads: ClockLeads;
+  #offeredAtMs = 0;
   #durableUpTo: number;
   readonly #sent: LaneNumbers;
   /** Messages that the peer has confirmed in this run. */
@@ -94,6 +98,7 @@ export class PeerQueue implements SessionReader {
     this.#memoryBytesMax = Math.min(memoryBytesMax, context.memory.bufferBytesMax / 4);
     this.#onFullChanged = onFullChanged;
     this.#stored = durable?.queue.waiting ?? new DeliveryList();
+    this.#leads = new ClockLeads([[1, context.clock.leadMs()]]);
     this.#durableUpTo = this.#lastStored;
     this.#sent = { stored: this.#lastStored, memory: 0 };
     if (durable !== null) durable.reader = this;
@@ -168,7 +173,10 @@ export class PeerQueue implements SessionReader {
     this.confirm(this.#sent);
   }
 
-  offered(size: number): void {
+  offered(size: number, timeMs: number): void {
+    if (timeMs !== this.#offeredAtMs)
+      this.#leads.note(this.#lastStored, this.#context.clock.leadMs(), 0);
+    this.#offeredAtMs = timeMs;
     this.#count(1, size + itemBytes);
   }
 
@@ -234,7 +242,7 @@ export class PeerQueue implements SessionReader {
     releaseSoon(view, entry.length);
     view.targetAt(offsetOf(place));
     if (view.message.expiresAtMs !== 0) view.readMessage();
-    const ageMs = this.#ageOf(view.message, view.arrivedAtMs);
+    const ageMs = this.#ageOf(view.message, view.arrivedAtMs, number);
     const packets = entry.subarray(entry.length - view.size);
     return { lane, number, ageMs, envelope: view.share, withProperties: true, packets };
   }
@@ -260,10 +268,12 @@ export class PeerQueue implements SessionReader {
   }
 
   /** @param arrivedAtMs the time in the message's entry; 0 if it has none */
-  #ageOf(message: Message, arrivedAtMs = 0): number {
+  #ageOf(message: Message, arrivedAtMs = 0, number = 0): number {
     const { clock } = this.#context;
     if (message.expiresAtMs !== 0) return message.ageMs(clock.steadyMs());
-    return arrivedAtMs === 0 ? 0 : Math.max(0, clock.calendarMs() - arrivedAtMs);
+    if (arrivedAtMs === 0) return 0;
+    const jumpMs = this.#leads.of(number) - clock.leadMs();
+    return Math.max(0, clock.calendarMs() - arrivedAtMs - jumpMs);
   }
 
   #remember(
