@@ -50,7 +50,30 @@ export const failedOnce: readonly FailedOnce[] = [
   // A home did not start on a full disk, because another home had joined while it was down.
   { seed: 1589, steps: 200, homes: 3 },
   // A jump of the calendar made a message between two homes older, and a stream deleted it.
-  { seed: 1865, steps: 200, homes: 3 },
+  {
+    seed: 1865,
+    steps: 200,
+    homes: 3,
+    switches: [
+      'delays',
+      'rewrites',
+      'mount-points',
+      'stamps',
+      'schemas',
+      'subscribers',
+      'queues',
+      'streams',
+      'presence',
+      'alarms',
+      'crashes',
+      'restarts',
+      'calendar',
+      'exports',
+      'changes',
+      'delayed-syncs',
+      'stored-rights',
+    ],
+  },
   // After a jump of the calendar, a delayed message that had changed homes was due a year late.
   { seed: 14, steps: 200, homes: 3, switches: allBut('stamps', 'queues', 'crashes', 'restarts') },
   // A device stayed online for ever, because its share had moved without any stored data.
