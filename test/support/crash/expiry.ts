@@ -39,6 +39,8 @@ export class ExpiryStrand implements Strand {
   #port = 0;
   #run = 0;
   #isSettling = false;
+  /** When the present run began its orderly stop; 0 if it has not. */
+  #stoppingMs = 0;
 
   constructor(context: StrandContext) {
     const { clock, faults } = context;
@@ -50,9 +52,14 @@ export class ExpiryStrand implements Strand {
 
   up(port: number): void {
     this.#port = port;
+    this.#stoppingMs = 0;
     this.#run += 1;
     void this.#publisher.connect(port);
     this.#tick(this.#run);
+  }
+
+  stopping(): void {
+    this.#stoppingMs = this.#context.clock.monotonicMs();
   }
 
   down(): void {
@@ -61,7 +68,8 @@ export class ExpiryStrand implements Strand {
     // For connected clients, the expiry interval starts at the restart at the latest.
     for (const { peer } of this.#trials) if (peer.isOnline) peer.cut();
     for (const trial of this.#trials) {
-      trial.sinceMs ||= nowMs;
+      // An orderly stop ends the connections first, and the process may end much later.
+      trial.sinceMs ||= this.#stoppingMs || nowMs;
       // The disconnect, or the expiry that the last restart began, may not be on the disk yet.
       if (nowMs - trial.untilMs < writtenMs) trial.untilMs = 0;
     }
