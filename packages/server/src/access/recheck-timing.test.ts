@@ -287,3 +287,11 @@ test('a reauthorization does not repeat a recheck that is under way', async () =
   await site.clock.advance(100);
   deepEqual(site.asked, ['ada']);
 });
+
+test('after the limit on remembered names, a call concerns only its own user again', async () => {
+  const site = new Site();
+  for (let at = 0; at <= 10_000; at += 1) await site.rechecks.request(`user-${at}`);
+  await duringLogin(site, await site.connect('ada'), ['bob']);
+  await site.clock.advance(100);
+  deepEqual(site.asked, []);
+});
