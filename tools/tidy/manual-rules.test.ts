@@ -1,7 +1,13 @@
 /** Each rule of the manual finds its fault, and accepts the right form. */
 import { deepEqual } from 'node:assert/strict';
 import { test } from 'node:test';
-import { citedFigures, glossaryLinks, namedReasonCodes, oneAdminPort } from './manual-rules.ts';
+import {
+  citedFigures,
+  glossaryLinks,
+  namedReasonCodes,
+  oneAdminPort,
+  shortManual,
+} from './manual-rules.ts';
 
 const treeOf = (files: Record<string, string>): Map<string, string> =>
   new Map(Object.entries(files));
@@ -39,5 +45,18 @@ test('the times in the README are those of the performance page', () => {
   });
   deepEqual(citedFigures(tree), [
     'README.md: 2.8 µs is not in a table of docs/internals/performance.md',
+  ]);
+});
+
+test('the written pages have a limit on their words, which leaves out generated pages and table rules', () => {
+  const tree = treeOf({
+    'docs/a.md': '# One\n| two | three |\n|---|---|',
+    'docs/adr/b.md': 'four',
+    'docs/reference/c.md': '# Keys\n<!-- Generated: npm run generate -->\nmany more words',
+    'CHANGELOG.md': 'many more words',
+  });
+  deepEqual(shortManual(tree, 4), []);
+  deepEqual(shortManual(tree, 3), [
+    'docs: 4 words, at most 3; remove what is outdated or repeated',
   ]);
 });

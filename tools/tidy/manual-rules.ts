@@ -7,6 +7,8 @@ import type { Tree } from './tree.ts';
 
 const ADMIN_PORT = '9090';
 const PERFORMANCE = 'docs/internals/performance.md';
+/** Upper bound on the words of all pages below docs that are not generated. Cut text instead of raising it. */
+const WORDS_MAX = 122_500;
 
 /** Words of the glossary, by heading. Those with an everyday meaning, such as "share", are left out. */
 const OWN_WORDS: Readonly<Record<string, RegExp>> = {
@@ -62,4 +64,17 @@ export function citedFigures(tree: Tree): string[] {
   return Array.from((tree.get('README.md') ?? '').matchAll(/([\d.]+) µs/g))
     .filter(([, figure]) => !cells.has(figure))
     .map(([time]) => `README.md: ${time} is not in a table of ${PERFORMANCE}`);
+}
+
+/** The pages that people write, including the reference and the decision records, do not grow. */
+export function shortManual(tree: Tree, wordsMax: number = WORDS_MAX): string[] {
+  const words = [...tree]
+    .filter(([path, text]) => /^docs\/.*\.md$/.test(path) && !isGenerated(text))
+    .reduce((sum, [, text]) => sum + (text.match(/\S*\w\S*/g)?.length ?? 0), 0);
+  if (words <= wordsMax) return [];
+  return [`docs: ${words} words, at most ${wordsMax}; remove what is outdated or repeated`];
+}
+
+function isGenerated(page: string): boolean {
+  return /^<!-- Generated: |This page is generated/m.test(page);
 }

@@ -5,7 +5,13 @@ import { fileURLToPath } from 'node:url';
 import { noFileCycles, noFolderCycles } from './cycle-rules.ts';
 import { liveLinks, reachablePages, realNames, shortReadme } from './document-rules.ts';
 import { browserSafe, importDirection, noDeepImports } from './import-rules.ts';
-import { citedFigures, glossaryLinks, namedReasonCodes, oneAdminPort } from './manual-rules.ts';
+import {
+  citedFigures,
+  glossaryLinks,
+  namedReasonCodes,
+  oneAdminPort,
+  shortManual,
+} from './manual-rules.ts';
 import {
   buildReferences,
   lockfileOfAllPlatforms,
@@ -53,6 +59,7 @@ const TREE_RULES: readonly ((tree: Tree) => string[])[] = [
   publishedFiles,
   reachablePages,
   realNames,
+  shortManual,
   shortReadme,
 ];
 
