@@ -4,7 +4,7 @@
  * disk can no longer be trusted.
  */
 
-import { type Clock, type Random, systemRandom, type Timer } from '@godwit/runtime';
+import { type Clock, type Random, systemClock, systemRandom, type Timer } from '@godwit/runtime';
 import {
   type AcceptLog,
   type Durability,
@@ -39,7 +39,8 @@ import type { Damage } from './stream/set-aside.ts';
 
 /** Options of a `LocalEngine`. */
 export interface LocalEngineOptions {
-  readonly clock: Clock;
+  /** Default: the system's clock. */
+  readonly clock?: Clock;
   /** The data directory, used by one engine at a time. The caller closes it after `stop`. */
   readonly data: DataDirectory;
   readonly limits?: Partial<LocalLimits>;
@@ -60,7 +61,7 @@ export interface LocalEngineOptions {
  *
  * @example
  * const data = await DataDirectory.open(await NodeDisk.open('/var/lib/godwit'));
- * const engine = new LocalEngine({ clock: systemClock, data });
+ * const engine = new LocalEngine({ data });
  * await engine.start();
  * await engine.accepts.load({ entry: () => 0, mark: () => {} });
  * // …
@@ -107,7 +108,8 @@ export class LocalEngine implements Engine {
 
   /** @throws RangeError if the limits are invalid */
   constructor(options: LocalEngineOptions) {
-    const { clock, data, limits = {}, random = systemRandom, syncIntervalMs = 0 } = options;
+    const { clock = systemClock, random = systemRandom } = options;
+    const { data, limits = {}, syncIntervalMs = 0 } = options;
     const { disk } = data;
     const stats = new LocalStats();
     this.durability = disk.durability ?? 'disk';

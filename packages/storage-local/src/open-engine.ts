@@ -1,6 +1,5 @@
 /** The engine for embedded brokers: it opens its directory and unlocks it when it stops. */
 
-import { systemClock } from '@godwit/runtime';
 import { affordable } from '@godwit/runtime/memory';
 import { DataDirectory } from './data-directory.ts';
 import { NodeDisk } from './disk/node-disk.ts';
@@ -30,7 +29,7 @@ export async function openEngine(
     );
   const scannedBytesMax = affordable(Number.MAX_SAFE_INTEGER);
   try {
-    return new OwningEngine({ clock: systemClock, data, limits, onDamage, scannedBytesMax });
+    return new OwningEngine({ data, limits, onDamage, scannedBytesMax });
   } catch (error) {
     data.close();
     throw error;
