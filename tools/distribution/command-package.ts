@@ -29,6 +29,11 @@ import {
  */
 export const bundledFolder = 'dist/node_modules';
 
+/** The values that version 0.4.0 exported and the manual does not list, by entry. This list never grows. */
+const deprecatedValues: Record<string, string | undefined> = JSON.parse(
+  readFileSync(new URL('deprecated-values.json', import.meta.url), 'utf8'),
+);
+
 /** Writes the package into `folder`. Programs import `@godwit/broker` from it as `godwit/broker`. */
 export async function assembleCommand(folder: string): Promise<void> {
   // Programs get the libraries that a git install offers. The client has an archive of its own.
@@ -70,6 +75,7 @@ export async function assembleCommand(folder: string): Promise<void> {
 
 /**
  * Writes modules into the package `folder` that re-export each entry of the package `source`.
+ * Their declarations mark the deprecated values, also in the entries that our own packages still share.
  * @returns the `exports` that offer those modules below `prefix`
  */
 export function forwardEntries(
@@ -78,19 +84,24 @@ export function forwardEntries(
   prefix: string,
 ): Manifest['exports'] {
   const check = join(folder, 'entries/node-check.cjs');
-  const { './internal': _, ...offered } = readManifest(source).exports ?? {};
+  const { name, exports: { './internal': _, ...offered } = {} } = readManifest(source);
   const entries = Object.entries(offered).map(([entry, target]) => {
     const base = `./${posix.join('entries', prefix, entry, 'index')}`;
     const home = dirname(join(folder, base));
     const specifier = (path: string): string => `'./${relativeWithSlashes(home, path)}'`;
-    const all = `export * from ${specifier(join(source, target.default))};\n`;
+    const from = specifier(join(source, target.default));
+    const all = `export * from ${from};\n`;
+    const marked = deprecatedValues[name.replace('@godwit/', '') + entry.slice(1)]
+      ?.split(' ')
+      .map(value => `/** @deprecated Internal. */ ${value}`);
+    const types = marked ? [`export { ${marked.join(', ')} } from ${from};\n`, all] : [all];
     const required = specifier(join(source, target.require ?? target.default));
     const texts = {
       js: `import ${specifier(check)};\n${all}`,
       cjs: `require(${specifier(check)});\nmodule.exports = require(${required});\n`,
-      'd.ts': all,
+      'd.ts': types.join(''),
       // Both formats share one declaration of each class, which `module: node16` would object to.
-      'd.cts': `${standardTypes}// @ts-ignore\n${all}`,
+      'd.cts': standardTypes + types.map(line => `// @ts-ignore\n${line}`).join(''),
     };
     mkdirSync(home, { recursive: true });
     for (const [extension, text] of Object.entries(texts))

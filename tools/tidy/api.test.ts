@@ -5,7 +5,7 @@ import { test } from 'node:test';
 
 const read = (path: string): string => readFileSync(new URL(path, import.meta.url), 'utf8');
 /** The undocumented values of version 0.4.0, by entry. This list never grows. */
-const released: Record<string, string> = JSON.parse(read('released-values.json'));
+const released: Record<string, string> = JSON.parse(read('../distribution/deprecated-values.json'));
 const rows = read('../../docs/reference/libraries.md')
   .split('\n')
   .map(line => line.split('|').map(cell => cell.match(/[\w/-]+/g) ?? []));
