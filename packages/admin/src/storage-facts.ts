@@ -20,7 +20,7 @@ export interface StorageFacts {
         readonly isDataDamaged?: boolean;
         /** The earlier backups are `missing`, or the folder has only `foreign` backups, of other data. */
         readonly mismatch?: 'missing' | 'foreign';
-        /** When the last verified backup began; undefined if none was found since the start. */
+        /** When the last verified backup began; 0 if none was found, and undefined until the folder has been read. */
         readonly verifiedAtMs?: number | undefined;
         /** The files of the installation that the last backup lacks, each with the reason. */
         readonly leftOut?: readonly string[];

@@ -167,7 +167,10 @@ export async function measure(
     },
     {
       info: backupMetric,
-      values: backup ? [{ labels: {}, value: (backup.verifiedAtMs ?? 0) / 1000 }] : [],
+      values:
+        backup?.verifiedAtMs === undefined
+          ? []
+          : [{ labels: {}, value: backup.verifiedAtMs / 1000 }],
     },
     ...totalMetrics.map(([info, of]) => measurement(info, of(totals))),
     ...measuredStats({ ...engineStats(), ...serverStats() }),
@@ -196,7 +199,7 @@ const expiryMetric = info(
 const backupMetric = info(
   'godwit_backup_verified_timestamp_seconds',
   'gauge',
-  'The Unix time of the last verified backup; 0 if the broker has found none. Only with `storage.backup`.',
+  'The Unix time of the last verified backup; 0 if the broker has found none. Only with `storage.backup`, once its folder has been read.',
 );
 
 const endingMetric = info(

@@ -56,3 +56,18 @@ test('the API shows a failing database and the time of the last backup', async t
   match(await (await call('/api/v1/alarms')).text(), /sql app: no route/);
   equal(lastBackupAt, '1970-01-01T00:00:01.000Z');
 });
+
+test('the time of the last backup is absent until it is known, and then says if there is none', async t => {
+  const { call, system } = await adminBench(t);
+  for (const [verifiedAtMs, status, metric] of [
+    [undefined, undefined, undefined],
+    [0, null, '0'],
+    [2000, '1970-01-01T00:00:02.000Z', '2'],
+  ] as const) {
+    const facts = { folder: 'd', damage: [], backup: { folder: 'b', verifiedAtMs } };
+    Object.assign(system, { storageFacts: () => facts });
+    const metrics = await (await call('/metrics')).text();
+    equal((await json(await call('/api/v1/status'))).lastBackupAt, status);
+    equal(/^godwit_backup_verified_timestamp_seconds\S* (.*)/m.exec(metrics)?.[1], metric);
+  }
+});

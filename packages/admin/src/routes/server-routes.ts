@@ -89,7 +89,7 @@ export const serverRoutes: readonly ApiRoute[] = [
         .nullable()
         .optional()
         .describe(
-          'The time of the last verified backup, in ISO 8601. Null if the broker has found none, and absent without `storage.backup`.',
+          'The time of the last verified backup, in ISO 8601. Null if the broker has found none, and absent without `storage.backup` or until its folder has been read.',
         ),
       hasUsers: z.boolean().describe('Whether there is an authenticator `store`, for `/users`.'),
     }),
@@ -168,5 +168,6 @@ export const serverRoutes: readonly ApiRoute[] = [
 ];
 
 function lastBackupAt(backup: StorageFacts['backup']): StatusAnswer['lastBackupAt'] {
-  return backup && (backup.verifiedAtMs ? new Date(backup.verifiedAtMs).toISOString() : null);
+  if (backup?.verifiedAtMs === undefined) return undefined;
+  return backup.verifiedAtMs === 0 ? null : new Date(backup.verifiedAtMs).toISOString();
 }

@@ -116,6 +116,7 @@ test('the time of a backup and the files that it lacks are reported, also after 
   for (const leftOut of [[], ['key.pem']]) {
     drive.listing = { leftOut };
     const schedule = drive.schedule();
+    equal(schedule.facts!.verifiedAtMs, undefined);
     await drive.clock.advance(1);
     await schedule.close();
     deepEqual([schedule.facts!.leftOut, schedule.facts!.verifiedAtMs], [['key.pem'], minuteMs]);
@@ -131,7 +132,7 @@ test('a missing disk is logged once, and listed again only every 15 minutes', as
   equal(await drive.callsWithin(14 * minuteMs), 'list');
   equal(await drive.callsWithin(2 * minuteMs), 'list');
   deepEqual([schedule.facts!.mismatch, drive.errors.length], ['missing', 1]);
-  equal(schedule.facts!.verifiedAtMs, undefined);
+  equal(schedule.facts!.verifiedAtMs, 0);
 });
 
 test('an interrupted backup is repeated after 15 minutes, and a failed one is deleted', async t => {

@@ -87,7 +87,7 @@ export class BackupSchedule {
       overdueSince: isOverdue ? due.time : undefined,
       ...(this.#error?.mismatch && { mismatch: this.#error.mismatch }),
       ...(this.#leftOut.length > 0 && { leftOut: this.#leftOut }),
-      verifiedAtMs: timeOf(this.#newest) || undefined,
+      verifiedAtMs: timeOf(this.#newest) || (this.#isFirstLook ? undefined : 0),
     };
   }
 
