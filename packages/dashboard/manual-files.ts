@@ -9,6 +9,7 @@ const patterns = [
   'bench/README.md',
   'packages/{client,storage,transport}/README.md',
   'distribution/monitoring/*',
+  'distribution/godwit.{service,socket}',
 ];
 
 /** @param root the root of the repository */

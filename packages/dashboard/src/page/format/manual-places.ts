@@ -1,5 +1,5 @@
 /** The section of the manual that explains each alarm and each cause of a refusal. */
-import type { Alarm, AlarmName } from '@godwit/admin';
+import type { Alarm, AlarmCode, AlarmName } from '@godwit/admin';
 import type { RefusalCause } from '@godwit/broker';
 
 const limitsSection = 'operate/limits.md#what-a-client-notices';
@@ -7,7 +7,8 @@ const connecting = 'operate/troubleshooting.md#a-client-cannot-stay-connected';
 const overload = 'operate/limits.md#overload';
 const fullDisk = 'concepts/durability.md#a-full-or-failing-disk';
 const notArrived = 'concepts/delivery.md#when-a-message-does-not-arrive';
-const loginService = 'operate/limits.md#clients-that-do-not-come-back';
+const allLimits = 'reference/configuration.md#limits';
+const loginService = 'operate/troubleshooting.md#logins-cannot-be-checked';
 
 /** Any other alarm is named after the counter of a limit. */
 export const alarmSections: Readonly<Record<AlarmName | 'access' | (string & {}), string>> = {
@@ -20,7 +21,7 @@ export const alarmSections: Readonly<Record<AlarmName | 'access' | (string & {})
   database: 'reference/sql-logins.md#refusals-and-failures',
   disk: fullDisk,
   drain: 'operate/cluster-operation.md#drain',
-  file: 'operate/running.md#reload',
+  file: 'operate/troubleshooting.md#a-changed-file-is-not-used',
   flow: 'guides/running-flows.md#watch-and-steer',
   home: 'reference/cluster.md#when-something-fails',
   limit: 'operate/limits.md#see-and-change-limits-at-run-time',
@@ -32,12 +33,31 @@ export const alarmSections: Readonly<Record<AlarmName | 'access' | (string & {})
   storage: fullDisk,
 };
 
+/** The alarms that another section explains better than the one for their name. */
+export const codeSections: Readonly<Partial<Record<AlarmCode, string>>> = {
+  'flow-all-paused': 'guides/running-flows.md#copies-of-the-data',
+  'flow-almost-full': 'reference/flows.md#disk-space',
+  'flow-dead-letters': 'guides/running-flows.md#dead-letters',
+  'flow-dead-letters-lost': 'reference/flows.md#disk-space',
+  'flow-dropping': 'reference/flows.md#disk-space',
+  'flow-gone': 'guides/running-flows.md#change-or-remove-a-flow',
+  'flow-target-lost': 'reference/remotes.md#all-remotes',
+  'memory-heap-small': 'operate/capacity.md#nodes-heap',
+  'queue-almost-full': 'reference/streams.md#bounds',
+  'queue-blocked': 'reference/streams.md#bounds',
+  'queue-dead-letters': 'guides/work-queues.md#look-after-single-jobs',
+  'queue-dead-letters-lost': 'reference/streams.md#bounds',
+  'queue-failing': 'guides/work-queues.md#when-most-jobs-fail',
+  'queue-no-worker': 'guides/work-queues.md#work-a-queue',
+  'queue-qos0-worker': 'guides/work-queues.md#create-a-queue',
+};
+
 export const refusalSections: Readonly<Record<RefusalCause, string>> = {
   bad_credentials: 'guides/authentication.md#users-with-passwords',
   not_authorized: 'guides/authorization.md',
   auth_method: 'reference/access.md#authenticators',
   credentials_expired: 'guides/authentication.md#jwt',
-  banned: limitsSection,
+  banned: 'operate/limits.md#see-and-change-limits-at-run-time',
   client_id: 'guides/authentication.md#session-ownership',
   taken_over: 'concepts/sessions.md#two-clients-with-one-identifier',
   keep_alive: 'operate/running.md#keep-alive',
@@ -53,7 +73,7 @@ export const refusalSections: Readonly<Record<RefusalCause, string>> = {
   connections: limitsSection,
   connect_rate: limitsSection,
   publish_rate: limitsSection,
-  quota: limitsSection,
+  quota: allLimits,
   slow_client: notArrived,
   unanswered_jobs: 'reference/streams.md#working-a-queue',
   queue_full: 'concepts/durability.md#how-long-a-queue-may-grow',
@@ -71,10 +91,9 @@ export function alarmSection({
   code,
   facts,
 }: Pick<Alarm, 'name' | 'code' | 'facts'>): string {
-  if (code === 'flow-all-paused') return 'guides/running-flows.md#copies-of-the-data';
   if (code === 'backup-failed' && ['missing', 'foreign'].includes(String(facts?.state)))
     return 'operate/storage.md#when-a-disk-is-missing';
-  return alarmSections[name] ?? limitsSection;
+  return (code && codeSections[code]) ?? alarmSections[name] ?? allLimits;
 }
 
 /** *Not authorized* usually means a missing login for a connection, and a missing rule otherwise. */

@@ -1,9 +1,17 @@
 import { deepEqual, equal, match, ok } from 'node:assert/strict';
-import { readFileSync } from 'node:fs';
+import { globSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { test } from 'node:test';
-import { alarmSection, alarmSections, refusalSection, refusalSections } from './manual-places.ts';
+import {
+  alarmSection,
+  alarmSections,
+  codeSections,
+  refusalSection,
+  refusalSections,
+} from './manual-places.ts';
 import { searchSections, sectionsOf } from './manual-search.ts';
 
+const docs = join(import.meta.dirname, '../../../../../docs');
 const page = `# Limits
 
 A program has [bounds](other.md), and uses memory.
@@ -31,6 +39,40 @@ test('every word must begin a word of the section', () => {
   deepEqual(titlesFor(' bound  godwit.toml '), ['Limits']);
   for (const search of ['', 'other.md', 'bounds filler', '.*', '([\\'])
     deepEqual(titlesFor(search), []);
+});
+
+test('the words of a user in trouble find their section among the first three hits', () => {
+  const manual = globSync('**/*.md', { cwd: docs }).flatMap(path =>
+    sectionsOf(`docs/${path.replaceAll('\\', '/')}`, readFileSync(join(docs, path), 'utf8')),
+  );
+  const wanted = {
+    '"not authorized"': 'troubleshooting.md',
+    'not authorised': 'troubleshooting.md',
+    'connection refused': 'troubleshooting.md',
+    'forgot password': 'dashboard.md#change-your-password',
+    'high availability': 'cluster.md#set-up-a-cluster',
+    ACL: 'authorization.md',
+    backup: 'storage.md#back-up',
+    cluster: 'cluster.md#set-up-a-cluster',
+    CPU: 'capacity.md#cpu',
+    failover: 'cluster.md#set-up-a-cluster',
+    fsync: 'durability.md',
+    keepalive: 'running.md#keep-alive',
+    logs: 'troubleshooting.md#the-log',
+    mTLS: 'tls.md#client-certificates',
+    persistence: 'durability.md',
+    RAM: 'capacity.md#memory',
+    ssl: 'tls.md',
+    uninstall: 'setup.md#the-debian-package',
+    will: 'delivery.md#wills',
+  };
+  const missed = Object.entries(wanted).flatMap(([search, place]) => {
+    const hits = searchSections(manual, search)
+      .slice(0, 3)
+      .map(hit => `${hit.page}#${hit.anchor}`);
+    return hits.some(hit => hit.includes(place)) ? [] : [`${search}: ${hits.join(' ')}`];
+  });
+  deepEqual(missed, []);
 });
 
 test('a hit has its anchor, and the text around the first word', () => {
@@ -66,11 +108,14 @@ test('a case with a section of its own links to that section', () => {
 });
 
 test('the section of every alarm and refusal exists', () => {
-  for (const place of [alarmSections, refusalSections, chosen.map(([one]) => one)].flatMap(
-    Object.values,
-  )) {
+  for (const place of [
+    alarmSections,
+    codeSections,
+    refusalSections,
+    chosen.map(([one]) => one),
+  ].flatMap(Object.values)) {
     const [path, wanted] = place.split('#');
-    const text = readFileSync(new URL(`../../../../../docs/${path}`, import.meta.url), 'utf8');
+    const text = readFileSync(join(docs, path), 'utf8');
     ok(!wanted || sectionsOf(path, text).some(({ anchor }) => anchor === wanted), place);
   }
 });

@@ -37,7 +37,7 @@ export function Manual() {
   return (
     <>
       <div class="manual">
-        <SearchField label="Search the manual" />
+        <SearchField label="Search the manual" placeholder="A subject or an error" />
       </div>
       {search ? (
         <Hits search={search} />

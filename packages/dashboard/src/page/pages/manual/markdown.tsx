@@ -2,6 +2,7 @@
 import { Lexer, type MarkedToken, type Token, type Tokens } from 'marked';
 import { type ComponentChild, h } from 'preact';
 import { useMemo } from 'preact/hooks';
+import { diagramLines } from '../../format/diagram-lines.ts';
 import { Anchors } from '../../format/manual-search.ts';
 import { linkTo } from '../../router.ts';
 
@@ -46,7 +47,11 @@ function one(token: MarkedToken, source: Source): ComponentChild {
     case 'br':
       return h(token.type, null, inner);
     case 'code':
-      return h('pre', { tabIndex: 0 }, token.text);
+      return h(
+        'pre',
+        { tabIndex: 0 },
+        token.lang === 'mermaid' ? diagramLines(token.text).join('\n') : token.text,
+      );
     case 'codespan':
       return <code>{token.text}</code>;
     case 'table':
