@@ -30,7 +30,7 @@ export interface StatusAnswer {
   readonly listeners: readonly string[];
   readonly nativeTcp: boolean;
   readonly hasUsers: boolean;
-  /** The time of the last verified backup; null if none was found, and absent without a schedule. */
+  /** The time of the last verified backup; null if none was found. Absent until a schedule has looked. */
   readonly lastBackupAt?: string | null | undefined;
   /** Absent in the answer of an older version. */
   readonly memory?: MemoryReport;

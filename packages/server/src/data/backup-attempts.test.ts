@@ -124,6 +124,24 @@ test('the time of a backup and the files that it lacks are reported, also after 
   match(drive.errors.join(), /lacks some files.*key\.pem/);
 });
 
+test('an empty folder is reported during the first copy', async t => {
+  const drive = new Drive(t);
+  drive.answers.copy = hang;
+  const schedule = drive.schedule();
+  equal(await drive.callsWithin(1), 'list clean copy');
+  equal(schedule.facts!.verifiedAtMs, 0);
+});
+
+test('a drive that hangs from the start counts as empty once a backup is overdue', async t => {
+  const drive = new Drive(t);
+  drive.isHanging = true;
+  const schedule = drive.schedule();
+  await drive.clock.advance(359 * minuteMs);
+  equal(schedule.facts!.verifiedAtMs, undefined);
+  await drive.clock.advance(2 * minuteMs);
+  equal(schedule.facts!.verifiedAtMs, 0);
+});
+
 test('a missing disk is logged once, and listed again only every 15 minutes', async t => {
   const drive = new Drive(t);
   await drive.clock.advance(60 * minuteMs);

@@ -79,6 +79,7 @@ export class BackupSchedule {
     const due = this.#due;
     const isOverdue =
       due !== null && this.#clock.monotonicMs() - due.monotonicMs >= this.#intervalMs / 4;
+    const isUnknown = this.#isFirstLook && this.#listing === undefined && !isOverdue;
     return {
       folder: this.#config.folder,
       error: this.#error?.message,
@@ -87,7 +88,7 @@ export class BackupSchedule {
       overdueSince: isOverdue ? due.time : undefined,
       ...(this.#error?.mismatch && { mismatch: this.#error.mismatch }),
       ...(this.#leftOut.length > 0 && { leftOut: this.#leftOut }),
-      verifiedAtMs: timeOf(this.#newest) || (this.#isFirstLook ? undefined : 0),
+      verifiedAtMs: timeOf(this.#newest) || (isUnknown ? undefined : 0),
     };
   }
 
