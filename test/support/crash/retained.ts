@@ -33,6 +33,8 @@ export class RetainedStrand implements Strand {
     steps: [] as Step[],
   }));
   #looks = 0;
+  /** The run in which nothing is published, because a later removal would excuse a missing value. */
+  #pausedRun = 0;
   #port = 0;
   #run = 0;
 
@@ -74,7 +76,7 @@ export class RetainedStrand implements Strand {
     if (run !== this.#run) return;
     const { random, clock } = this.#context;
     const { name, qos, steps } = random.pick(this.#topics);
-    if (this.#publisher.isOnline) {
+    if (this.#publisher.isOnline && run !== this.#pausedRun) {
       const value = random.chance(0.25) ? '' : `${name} ${clock.monotonicMs()}`;
       const expires = value !== '' && random.chance(0.3) ? expirySeconds : 0;
       const step: Step = { value, expirySeconds: expires, sentMs: 0, ackedMs: 0 };
@@ -100,12 +102,14 @@ export class RetainedStrand implements Strand {
     this.#looks += 1;
     const clientId = `looker-${this.#looks}`;
     const seen = new Map<string, string>();
+    const written = new Set<string>();
     let isComplete = false;
     const looker = new Peer({
       ...{ clientId, version: 5, expirySeconds: 0, clock, faults },
       onMessage: ({ topic, payload, retain }) => {
         if (topic === clientId) isComplete = true;
-        else if (retain || (hasHomes && !seen.has(topic))) seen.set(topic, payload.toString());
+        else if (retain) seen.set(topic, payload.toString());
+        else written.add(topic);
       },
     });
     const lookedMs = clock.monotonicMs();
@@ -116,29 +120,45 @@ export class RetainedStrand implements Strand {
     if ((await looker.connect(this.#port)) === null) return false;
     looker.subscribe(clientId, 1, () => {});
     looker.subscribe('r/#', 1, () => {
-      // This marker follows the retained messages. With several homes, a topic that has just had a
-      // live message may be fetched again and come later, so that live message is checked instead.
+      // This marker follows the retained messages.
       looker.publish({ topic: clientId, payload: Buffer.alloc(0), qos: 1 });
     });
     await waitFor(clock, () => isComplete || run !== this.#run, patienceMs);
+    const faultOf = (i: number): string | undefined => {
+      const { name, steps } = this.#topics[i];
+      const possible = steps.slice(Math.max(0, before[i] - 1));
+      return this.#compare(name, possible, before[i] === 0, seen.get(name) ?? '', lookedMs);
+    };
+    // With several homes, a topic that has just been written is fetched again and may come later.
+    const isWaiting = (): boolean =>
+      this.#topics.some(({ name }, i) => written.has(name) && !seen.has(name) && faultOf(i));
+    if (isComplete && hasHomes && isWaiting()) {
+      this.#pausedRun = run;
+      await waitFor(clock, () => !isWaiting() || run !== this.#run, patienceMs);
+      this.#pausedRun = 0;
+      isComplete = !isWaiting() || run === this.#run;
+    }
     looker.cut();
     if (!isComplete) return false;
-    for (const [i, { name, steps }] of this.#topics.entries()) {
-      const possible = steps.slice(Math.max(0, before[i] - 1));
-      this.#compare(name, possible, before[i] === 0, seen.get(name) ?? '', lookedMs);
+    for (const i of this.#topics.keys()) {
+      const fault = faultOf(i);
+      if (fault !== undefined) faults.add('retained wrong', fault);
     }
     await sleep(clock, 0);
     return true;
   }
 
-  /** @param steps the last one that was acknowledged, and those after it */
+  /**
+   * @param steps the last one that was acknowledged, and those after it
+   * @returns the evidence, if no step explains the value
+   */
   #compare(
     topic: string,
     steps: readonly Step[],
     isNew: boolean,
     seen: string,
     nowMs: number,
-  ): void {
+  ): string | undefined {
     const lastMs = this.#context.clock.monotonicMs();
     const isPossible = ({ value, expirySeconds: seconds, sentMs, ackedMs }: Step): boolean => {
       if (seconds === 0) return value === seen;
@@ -146,9 +166,9 @@ export class RetainedStrand implements Strand {
       if (seen === '') return lastMs - sentMs > expiryMs - slackMs;
       return value === seen && (ackedMs === 0 || nowMs - ackedMs < expiryMs + slackMs);
     };
-    if ((isNew && seen === '') || steps.some(isPossible)) return;
+    if ((isNew && seen === '') || steps.some(isPossible)) return undefined;
     const lines = steps.map(step => JSON.stringify(step));
     const evidence = [`${topic} is '${seen}' at ${nowMs}; last acknowledged, and after:`, ...lines];
-    this.#context.faults.add('retained wrong', evidence.join('\n      '));
+    return evidence.join('\n      ');
   }
 }
