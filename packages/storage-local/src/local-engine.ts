@@ -108,8 +108,7 @@ export class LocalEngine implements Engine {
 
   /** @throws RangeError if the limits are invalid */
   constructor(options: LocalEngineOptions) {
-    const { clock = systemClock, random = systemRandom } = options;
-    const { data, limits = {}, syncIntervalMs = 0 } = options;
+    const { clock = systemClock, data, random = systemRandom, syncIntervalMs = 0 } = options;
     const { disk } = data;
     const stats = new LocalStats();
     this.durability = disk.durability ?? 'disk';
@@ -121,7 +120,7 @@ export class LocalEngine implements Engine {
     this.#data = data;
     this.#list = new FileList(disk);
     this.#onDamage = options.onDamage;
-    this.#limits = completeLimits(limits);
+    this.#limits = completeLimits(options.limits ?? {});
     this.stats = stats;
     const { acceptBytesMax, entryBytesMax, segmentBytes, cacheBytesMax } = this.#limits;
     const onError = (error: unknown): void => this.#fail(error);
