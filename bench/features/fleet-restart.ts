@@ -49,7 +49,7 @@ async function comeBack(start: () => Promise<RunningBroker>): Promise<number[]> 
   let [back, failures] = [0, 0];
   const progress = setInterval(() => {
     const seconds = (processUsage(broker.pid).cpuUs / 1e6).toFixed(1);
-    console.error(`${back} back, ${failures} failed attempts, ${seconds} s of processor time`);
+    console.error(`${back} back, ${failures} failed attempts, ${seconds} s of CPU time`);
   }, 10_000);
   const device = async (at: number): Promise<TLSSocket> => {
     for (;;) {
@@ -84,7 +84,7 @@ for (let round = 0; round < rounds; round += 1) {
 }
 const [ours, theirs] = results.map(all => all[0].map((_, at) => median(all.map(one => one[at]))));
 table(
-  [`${shortNumber(count)} devices`, 'All back, s', 'Processor time, s', 'Failed attempts'],
+  [`${shortNumber(count)} devices`, 'All back, s', 'CPU time, s', 'Failed attempts'],
   [
     ['Godwit', ...ours.map(shortNumber)],
     ['Mosquitto', ...theirs.map(shortNumber)],

@@ -85,4 +85,4 @@ for (const [name, start, hashes] of databases) {
     ]);
   }
 }
-table(['Database', 'Homes', 'All in, s', 'Processor time, s', 'Failed attempts'], rows, true);
+table(['Database', 'Homes', 'All in, s', 'CPU time, s', 'Failed attempts'], rows, true);

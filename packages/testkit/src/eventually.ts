@@ -2,12 +2,12 @@
 import { sleep, systemClock } from '@godwit/runtime';
 
 /** A deadline only catches a hang, so it is far longer than any wait on a busy machine. */
-const patienceMs = 300_000;
+const timeoutMs = 300_000;
 
 /** Repeats `attempt` until it no longer throws. After `withinMs`, throws its last error. */
 export async function eventually<T>(
   attempt: () => T | Promise<T>,
-  withinMs: number = patienceMs,
+  withinMs: number = timeoutMs,
 ): Promise<T> {
   const deadlineMs = systemClock.monotonicMs() + withinMs;
   for (let pauseMs = 5; ; pauseMs = Math.min(2 * pauseMs, 200)) {

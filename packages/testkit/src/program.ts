@@ -7,7 +7,7 @@ import { EventEmitter, once } from 'node:events';
 import { createInterface } from 'node:readline';
 
 /** A deadline only catches a hang, so it is far longer than any wait on a busy machine. */
-const patienceMs = 300_000;
+const timeoutMs = 300_000;
 /** Characters kept of each output. The oldest half is dropped beyond that. */
 const keptLengthMax = 32 * 1024 ** 2;
 
@@ -56,7 +56,7 @@ export class Program implements AsyncDisposable {
   }
 
   constructor(command: string, args: readonly string[], options: ProgramOptions = {}) {
-    const { env, cwd, onLine, lifeMs = 4 * patienceMs, isGroup = false } = options;
+    const { env, cwd, onLine, lifeMs = 4 * timeoutMs, isGroup = false } = options;
     const child = spawn(command, args, {
       env: { ...process.env, ...env },
       cwd,
@@ -167,7 +167,7 @@ export class Program implements AsyncDisposable {
   }
 
   async #when<T>(pattern: RegExp, find: () => T | undefined): Promise<T> {
-    const signal = AbortSignal.timeout(patienceMs);
+    const signal = AbortSignal.timeout(timeoutMs);
     for (;;) {
       const found = find();
       if (found !== undefined) return found;

@@ -97,7 +97,7 @@ const processMetrics: readonly (readonly [MetricInfo, (measured: Measured) => Va
     measured => measured.process.collections,
   ],
   [
-    info('process_cpu_seconds_total', 'counter', 'Processor time used.'),
+    info('process_cpu_seconds_total', 'counter', 'CPU time used.'),
     () => {
       const { user, system } = process.cpuUsage();
       return (user + system) / 1e6;

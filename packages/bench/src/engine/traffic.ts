@@ -14,7 +14,7 @@ import type { TrafficResult } from './traffic-result.ts';
 import type { TrafficSettings } from './traffic-settings.ts';
 
 /** After this long without a delivery, messages in flight count as lost. */
-const patienceMs = 1_000;
+const timeoutMs = 1_000;
 const drainMsMax = 30_000;
 const drainPollMs = 20;
 const sampleMsMin = 100;
@@ -184,7 +184,7 @@ class TrafficRun {
   #look(): void {
     const nowMs = this.#context.clock.monotonicMs();
     const { publishers, keepAliveSeconds } = this.#clients;
-    if (nowMs - this.#lookedMs >= patienceMs) {
+    if (nowMs - this.#lookedMs >= timeoutMs) {
       this.#lookedMs = nowMs;
       for (const publisher of publishers) this.#ledger.givenUp += publisher.giveUp();
     }
@@ -206,7 +206,7 @@ class TrafficRun {
       const nowMs = clock.monotonicMs();
       if (received + acknowledged !== progress) progressMs = nowMs;
       progress = received + acknowledged;
-      const isOver = nowMs - progressMs >= patienceMs || nowMs > endMs;
+      const isOver = nowMs - progressMs >= timeoutMs || nowMs > endMs;
       if (this.#missing() <= 0 || isOver) return;
       await sleep(clock, drainPollMs);
     }

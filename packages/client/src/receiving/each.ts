@@ -137,7 +137,7 @@ class Handlers implements Consumer, Reader {
       if (answer(message, verdict)) return true;
       if (verdict && verdict !== 'retry' && verdict !== 'stop') {
         warnOnce(
-          `onError returned ${String(verdict)}, which counts as 'stop'; it must not be async, and must return 'retry', 'nack', 'ack', 'abandon' or 'stop'`,
+          `onError returned ${String(verdict)}, which counts as 'stop' while connected; it must not be async, and must return 'retry', 'nack', 'ack', 'abandon' or 'stop'`,
           'verdict',
         );
       }

@@ -16,7 +16,7 @@ import { callApi, type Json } from './call-api.ts';
 import { TestClient, type TestClientOptions } from './test-client.ts';
 
 const stepMs = 100;
-const patienceMs = 120_000;
+const timeoutMs = 120_000;
 const ioRequest = /^(FSReq|FileHandleCloseReq|CloseReq|ConnectWrap|GetAddrInfo|ShutdownWrap)/;
 
 interface Member {
@@ -109,7 +109,7 @@ export class TestCluster extends Fixture {
 
   /** Connects through a node, and tries again until the client is admitted. */
   async connect(name: string, clientId: string, options?: TestClientOptions): Promise<TestClient> {
-    for (const endMs = this.clock.monotonicMs() + patienceMs; this.clock.monotonicMs() < endMs; ) {
+    for (const endMs = this.clock.monotonicMs() + timeoutMs; this.clock.monotonicMs() < endMs; ) {
       const client = new TestClient(this.#members.get(name)!.port, clientId, options);
       this.defer(() => client.destroy());
       await this.until(() => client.connack !== null || client.isClosed);
@@ -140,7 +140,7 @@ export class TestCluster extends Fixture {
     for (let waitedMs = 0; ; waitedMs += stepMs) {
       await this.#settle();
       if (isTrue()) return;
-      if (waitedMs > patienceMs) {
+      if (waitedMs > timeoutMs) {
         const problems = this.names.length > 0 ? this.status.problems : [];
         throw new Error(`waited in vain for ${String(isTrue)}; problems: ${problems.join('; ')}`);
       }
