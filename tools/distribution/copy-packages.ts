@@ -10,11 +10,13 @@ import { type Manifest, packageFolders, readManifest, root } from './workspace.t
 export interface CopyOptions {
   /** Include the libraries that our packages name as optional peers, such as database drivers. */
   readonly optionalLibraries: boolean;
-  /** Include the type declarations of our packages and their peers. */
+  /** Include the type declarations of our packages, and those that they need. */
   readonly declarations: boolean;
 }
 
-const declaration = /\.d\.ts$/;
+const declaration = /\.d\.m?ts$/;
+/** The libraries whose types the declarations of our entries need. */
+const typedLibraries = ['commander', 'jose', 'ldapts', 'strict-event-emitter-types'];
 const manualPage = /^dist.page.manual./;
 /** Files that Node never loads. OpenTelemetry ships two more builds, for bundlers only. */
 const unused = /\.([cm]?ts|map|md)$|@opentelemetry.[\w-]+.build.(esm|esnext)$/;
@@ -29,10 +31,12 @@ export function copyPackages(
 ): Manifest[] {
   const ours = packageFolders();
   const typed = new Set(
-    [...ours].flatMap(([name, source]) => [
-      name,
-      ...Object.keys(readManifest(source).peerDependencies ?? {}),
-    ]),
+    [...ours]
+      .flatMap(([name, source]) => [
+        name,
+        ...Object.keys(readManifest(source).peerDependencies ?? {}),
+      ])
+      .concat(typedLibraries),
   );
   const topLevel: Manifest[] = [];
   for (const source of withDependencies(names, ours, options)) {

@@ -1,6 +1,6 @@
 /** `node try-release.ts FOLDER`: installs each file that `npm run release` has built, and uses it. */
 import { deepEqual, equal, match, rejects } from 'node:assert/strict';
-import { globSync } from 'node:fs';
+import { globSync, readFileSync } from 'node:fs';
 import { createServer } from 'node:http';
 import { join } from 'node:path';
 import { after, suite, test } from 'node:test';
@@ -110,16 +110,20 @@ suite(`the files of version ${version}`, { concurrency: 2, timeout: 900_000 }, (
       shell.run(oldNode(), godwit, 'serve'),
       /serve\ngodwit needs Node 24\.11 .* npx -p node@24 godwit\n$/,
     );
+    const page = readFileSync(join(root, 'docs/reference/libraries.md'), 'utf8');
+    const entries = page.match(/(?<=^\| `)[\w/-]+/gm)!;
     shell.write(
       'embed.ts',
       `import { createBroker } from 'godwit/broker/node';
       ${['auth', 'server', 'storage-local', 'telemetry', 'testing'].map(name => `import 'godwit/${name}';`).join('')}
+      import type {} from 'godwit';
+      ${entries.map(name => `import type {} from 'godwit/${name}';`).join('')}
       await using broker = await createBroker();
       console.log((await broker.listen('mqtt://127.0.0.1:0')).url);`,
     );
     const types = ['--types', 'node', '--typeRoots', join(root, 'node_modules/@types')];
     const tsc = join(root, 'node_modules/.bin/tsc');
-    await shell.run(tsc, '--module', 'nodenext', ...types, 'embed.ts');
+    await shell.run(tsc, '--strict', '--module', 'nodenext', ...types, 'embed.ts');
     match(await shell.run('node', 'embed.js'), /^mqtt:/);
   });
 
