@@ -114,6 +114,7 @@ export async function crashRun(options: CrashOptions): Promise<CrashResult> {
     await life.kill();
     for (const strand of strands) strand.down();
     if (faults.total > 0 && !countOnly) break;
+    if (faults.cycle % 100 === 0) say(`${faults.cycle} of ${cycles} cycles are done`);
   }
   const life = begin();
   await settle(life);
