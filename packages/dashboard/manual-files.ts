@@ -7,7 +7,7 @@ const patterns = [
   'docs/**/*.md',
   'CHANGELOG.md',
   'bench/README.md',
-  'packages/{client,storage,transport}/README.md',
+  'packages/{client,conformance,storage,transport}/README.md',
   'distribution/monitoring/*',
   'distribution/godwit.{service,socket}',
 ];

@@ -202,6 +202,7 @@ Usage: godwit <command> [options]
 ${rows.join('\n')}
 
 New here? "godwit setup" makes a broker with a password for your network.
+The dashboard shows the manual, and "godwit help serve" says where its files are.
 
   godwit help <command>      lists the options of a command
   godwit completion <shell>  prints the completions for bash, zsh or fish

@@ -76,7 +76,8 @@ export function serveCommand(): CliCommand {
     )
     .addHelpText(
       'after',
-      () => `\nAlso read: variables GODWIT__…; see ${manualPage('reference/configuration.md')}`,
+      () =>
+        `\nThe manual lists all keys and the variables GODWIT__…; see ${manualPage('reference/configuration.md')}`,
     );
   return { parser, run: () => serve(parser.opts<Values>()) };
 }

@@ -53,7 +53,7 @@ export const codeSections: Readonly<Partial<Record<AlarmCode, string>>> = {
 };
 
 export const refusalSections: Readonly<Record<RefusalCause, string>> = {
-  bad_credentials: 'guides/authentication.md#users-with-passwords',
+  bad_credentials: connecting,
   not_authorized: 'guides/authorization.md',
   auth_method: 'reference/access.md#authenticators',
   credentials_expired: 'guides/authentication.md#jwt',

@@ -51,6 +51,9 @@ test('the words of a user in trouble find their section among the first three hi
     'connection refused': 'troubleshooting.md',
     'forgot password': 'dashboard.md#change-your-password',
     'high availability': 'cluster.md#set-up-a-cluster',
+    'address already in use': 'troubleshooting.md#the-broker-does-not-start',
+    'Before you upgrade': 'upgrade.md#upgrade',
+    EADDRINUSE: 'troubleshooting.md#the-broker-does-not-start',
     ACL: 'authorization.md',
     backup: 'storage.md#back-up',
     cluster: 'cluster.md#set-up-a-cluster',
@@ -99,6 +102,7 @@ const chosen = [
   [backupSection('foreign'), /#when-a-disk-is-missing/],
   [backupSection('damaged'), /#back-up/],
   [refusalSection('connect', 'not_authorized'), /troubleshooting/],
+  [refusalSection('connect', 'bad_credentials'), /troubleshooting/],
   [refusalSection('publish', 'not_authorized'), /authorization/],
   [refusalSection('connect', 'busy'), /#overload/],
 ] as const;
