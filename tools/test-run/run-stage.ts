@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { systemClock } from '@godwit/runtime';
 import type { Report } from './report.ts';
-import type { Stage } from './stages.ts';
+import { mayFollowOthers, type Stage } from './stages.ts';
 import { TestProcess } from './test-process.ts';
 
 /** A folder that Linux keeps in memory. */
@@ -42,7 +42,7 @@ export async function runStage(
       do {
         const file = waiting.shift()!;
         await report.follow(file, onEvent => tests.run(file, onEvent));
-      } while (stage.sharesProcess && !tests.isStopped && waiting.length > 0);
+      } while (!tests.isStopped && waiting.length > 0 && mayFollowOthers(stage, waiting[0]));
     }
   };
   await Promise.all(Array.from({ length: stage.processes }, work));

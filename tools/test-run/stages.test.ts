@@ -2,7 +2,7 @@ import { deepEqual, ok, throws } from 'node:assert/strict';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { readTree } from '../tidy/tree.ts';
-import { filesOf, root, selectFiles, stages } from './stages.ts';
+import { filesOf, mayFollowOthers, root, selectFiles, stages } from './stages.ts';
 
 const select = (names: string[], cwd?: string) =>
   [...selectFiles([stages[0]], names, cwd)].flatMap(([stage, files]) =>
@@ -30,4 +30,12 @@ test('a file of any stage is found by its path or its name, and runs once', () =
 test('a name that selects nothing is an error', () => {
   throws(() => select(['broker', 'borker']), /No tests match "borker"/);
   throws(() => select(['test/system/']), /npm run test:systems -- test\/system/);
+});
+
+test('a file that catches warnings does not follow others in their process', () => {
+  const files = ['client-warnings', 'test-broker'].map(
+    name => `packages/testing/src/${name}.test.ts`,
+  );
+  const [unit, integration] = stages.map(stage => files.map(file => mayFollowOthers(stage, file)));
+  deepEqual({ unit, integration }, { unit: [false, true], integration: [false, false] });
 });

@@ -1,5 +1,5 @@
 /** The stages of the tests: their files, how they run, and which files a name stands for. */
-import { existsSync, globSync } from 'node:fs';
+import { existsSync, globSync, readFileSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
 import { join, relative, resolve } from 'node:path';
 
@@ -53,6 +53,14 @@ export const stages: readonly Stage[] = [
   { name: 'systems', patterns: ['test/system/!(cluster)/**/*.test.ts'], processes: 2, ...systems },
   { name: 'cluster', patterns: ['test/system/cluster/**/*.test.ts'], processes: 1, ...systems },
 ];
+
+/**
+ * Whether `file` may run in a process that other files have used. Some warnings come only once in
+ * a process, so a file that catches warnings needs a new one.
+ */
+export function mayFollowOthers(stage: Stage, file: string): boolean {
+  return stage.sharesProcess && !readFileSync(resolve(root, file), 'utf8').includes('emitWarning');
+}
 
 const withSlashes = (path: string): string => path.replaceAll('\\', '/');
 
