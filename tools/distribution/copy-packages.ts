@@ -10,12 +10,12 @@ import { type Manifest, packageFolders, readManifest, root } from './workspace.t
 export interface CopyOptions {
   /** Include the libraries that our packages name as optional peers, such as database drivers. */
   readonly optionalLibraries: boolean;
-  /** Include the type declarations of our packages, and those that they need. */
+  /** Also copy the `.d.ts` files of our packages, their peer dependencies and `typedLibraries`. */
   readonly declarations: boolean;
 }
 
 const declaration = /\.d\.m?ts$/;
-/** The libraries whose types the declarations of our entries need. */
+/** A TypeScript program that imports Godwit also needs the `.d.ts` files of these libraries. */
 const typedLibraries = ['commander', 'jose', 'ldapts', 'strict-event-emitter-types'];
 const manualPage = /^dist.page.manual./;
 /** Files that Node never loads. OpenTelemetry ships two more builds, for bundlers only. */
