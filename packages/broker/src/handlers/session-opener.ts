@@ -1,0 +1,260 @@
+/** Gives an authenticated client its session, negotiates the limits and sends CONNACK. */
+
+import { type ConnackPacket, type ConnectPacket, PacketType, ReasonCode } from '@godwit/protocol';
+import { serverKeepAlive } from '@godwit/protocol/internal';
+import type { Admission } from '../admission/admission.ts';
+import { type Connection, connectionOf } from '../connection/connection.ts';
+import { Phase } from '../connection/phase.ts';
+import { hookClient } from '../hooks/hook-arguments.ts';
+import type { ConnectRefusal } from '../hooks/hook-types.ts';
+import type { MemoryBudget } from '../load/memory-budget.ts';
+import type { Latencies } from '../metrics/latencies.ts';
+import type { Presence } from '../presence/presence.ts';
+import type { OtherHomes } from '../routing/other-homes.ts';
+import type { TopicRules } from '../routing/topic-rules.ts';
+import { neverExpires, type Session } from '../session/session.ts';
+import { mayTakeOver } from '../session/session-owner.ts';
+import { PendingWill } from '../session/will.ts';
+import { declareFeatures } from '../settings/features.ts';
+import type { SteadyClock } from '../time/steady-clock.ts';
+import { admissionDetail } from './admission-detail.ts';
+import {
+  type Acceptance,
+  authProperties,
+  negotiatedProperties,
+  receiveMaximumDefault,
+} from './connack-properties.ts';
+import type { ChecksContext, ConnectChecks } from './connect-checks.ts';
+import { whyNoSessionRoom } from './session-room.ts';
+import { welcomeSite } from './welcome-site.ts';
+
+export interface OpenerContext extends ChecksContext {
+  readonly memory: MemoryBudget;
+  readonly clock: SteadyClock;
+  readonly topicRules: TopicRules | null;
+  readonly homes: OtherHomes | null;
+  readonly presence: Presence | null;
+  readonly admission: Admission;
+  readonly latencies: Latencies;
+}
+
+const foreignSession: Partial<ConnectRefusal> = {
+  reasonString: 'the session of this client identifier is of another user',
+};
+
+export class SessionOpener {
+  readonly #context: OpenerContext;
+  readonly #publishWill: (will: PendingWill) => void;
+  readonly #onResumed: (session: Session) => void;
+
+  constructor(
+    context: OpenerContext,
+    publishWill: (will: PendingWill) => void,
+    onResumed: (session: Session) => void,
+  ) {
+    this.#context = context;
+    this.#onResumed = onResumed;
+    this.#publishWill = publishWill;
+  }
+
+  /** Opens the connection, or refuses the client if it cannot have its session. */
+  open(
+    connection: Connection,
+    packet: ConnectPacket,
+    admission: Acceptance,
+    checks: ConnectChecks,
+  ): void {
+    const { limits, durability, clock, latencies, sessions } = this.#context;
+    const { owner } = checks;
+    const expirySeconds = this.#expirySeconds(packet);
+    if (!this.#mayHaveSession(connection, packet, owner, expirySeconds)) return;
+    const connack: ConnackPacket = {
+      type: PacketType.connack,
+      sessionPresent: false,
+      reasonCode: ReasonCode.success,
+    };
+    const packetBytesMax = connection.negotiatePacketLimit();
+    let keepAlive = packet.keepAlive;
+    if (connection.isMqtt5) {
+      const imposed = serverKeepAlive(keepAlive, limits.keepAliveMaxSeconds);
+      connack.properties = {
+        ...negotiatedProperties(connection, packet, expirySeconds, imposed, packetBytesMax),
+        ...authProperties(connection, packet, admission),
+      };
+      declareFeatures(this.#context.features, connack.properties);
+      keepAlive = imposed ?? keepAlive;
+    }
+    // Check the size of CONNACK before any state changes. [MQTT-3.1.2-24]
+    if (!connection.takes(connack)) {
+      connection.refuseFor('CONNACK exceeds its Maximum Packet Size', ReasonCode.packetTooLarge);
+      return;
+    }
+    const refusal = this.#enter(connection);
+    if (refusal !== 0) {
+      const { bans } = this.#context.admission;
+      connection.refuseFor(admissionDetail(connection, refusal, bans), refusal);
+      return;
+    }
+    const isFirst = sessions.get(connection.client.clientId) === undefined;
+    const isClean = packet.cleanStart || checks.hasMoved;
+    const { session, isResumed } = this.#session(connection, isClean, expirySeconds);
+    connection.session = session;
+    checks.refreshAttributes(session);
+    const isChanged = this.#update(session, connection, owner, expirySeconds);
+    if (packet.will !== undefined && !checks.dropsWill) {
+      const { client, access } = connection;
+      session.will = new PendingWill(session, packet.will, client, this.#publishWill, access);
+      session.will.record(0, true);
+    }
+    // 3.1 has no Session Present
+    connack.sessionPresent = isResumed && packet.protocolVersion !== 3;
+    welcomeSite(connection, packet, connack, this.#context);
+    connection.phase = Phase.open;
+    connection.packetBytesMax = connection.openPacketBytesMax;
+    connection.reader.maximumPacketSize = connection.packetBytesMax;
+    connection.reader.maximumOtherSize = limits.subscribeBytesMax;
+    connection.send(connack);
+    latencies.connect.observe((clock.monotonicMs() - connection.acceptedMs) / 1000);
+    connection.startKeepAlive(keepAlive);
+    connection.permitUntil(admission.expiresAtMs);
+    // The session's subscriptions may have been allowed under older rules, or for another user.
+    checks.applyPermissions(session);
+    session.attach(connection, packet.properties?.receiveMaximum ?? receiveMaximumDefault);
+    if (session.isDurable && (isChanged || !isResumed)) void durability!.save(session, isFirst);
+    this.#announce(connection, packet, keepAlive, isResumed);
+  }
+
+  /** Gives a session the settings of its new connection. @returns whether its record changes */
+  #update(
+    session: Session,
+    connection: Connection,
+    owner: string | null,
+    expirySeconds: number,
+  ): boolean {
+    const { attributes, metrics, sessions } = this.#context;
+    const before = attributes.of(session);
+    attributes.set(session, connection.client.attributes);
+    metrics.attributesRefused += connection.client.attributes?.refused ?? 0;
+    // The record of a session that expires has a deadline, which a connection removes.
+    const isChanged =
+      expirySeconds !== neverExpires ||
+      session.expirySeconds !== neverExpires ||
+      session.owner !== owner ||
+      before?.toString() !== attributes.of(session)?.toString();
+    sessions.give(session, owner);
+    connection.applyLimits();
+    session.expirySeconds = expirySeconds;
+    return isChanged;
+  }
+
+  /** Tells presence and the `onConnect` hook of a new connection. */
+  #announce(
+    connection: Connection,
+    packet: ConnectPacket,
+    keepAlive: number,
+    isResumed: boolean,
+  ): void {
+    const { presence, hooks, hookRunner } = this.#context;
+    const isAssigned =
+      packet.clientId === '' && !connection.ticket.entrance.rules.usernameAsClientId;
+    if (!isAssigned)
+      presence?.connected(
+        connection,
+        { cleanStart: packet.cleanStart, keepAlive },
+        connection.session!.owner,
+      );
+    const result = hooks.onConnect?.(hookClient(connection.client), isResumed);
+    hookRunner.watch('onConnect', connection.client, result);
+  }
+
+  /** Whether the client may resume or create its session. If not, it is refused. */
+  #mayHaveSession(
+    connection: Connection,
+    packet: ConnectPacket,
+    owner: string | null,
+    expirySeconds: number,
+  ): boolean {
+    const { sessions, sessionTakeover, metrics } = this.#context;
+    const { clientId } = connection.client;
+    if (this.#context.homes?.serves(clientId) === false) {
+      // No CONNACK, because some clients never reconnect after a refusal.
+      connection.reasonCode = ReasonCode.serverUnavailable;
+      connection.explainEnd('unavailable', 'the session is on another home, or is moving');
+      connection.terminate();
+      return false;
+    }
+    if (
+      sessions.reserved.has(clientId) ||
+      !mayTakeOver(sessions.get(clientId), owner, sessionTakeover)
+    ) {
+      metrics.connectsRefusedOwner += 1;
+      const sessionOwner = sessions.reserved.has(clientId) ? null : sessions.get(clientId)?.owner;
+      if (sessionOwner) {
+        connection.explainEnd('client_id', `its session belongs to the user ${sessionOwner}`, {
+          sessionOwner,
+        });
+      }
+      connection.refuse(ReasonCode.clientIdentifierNotValid, foreignSession, Boolean(sessionOwner));
+      return false;
+    }
+    // Checks end in any order, and a device that has connected again has left its earlier socket.
+    if ((connectionOf(sessions.get(clientId))?.connectNumber ?? 0) > connection.connectNumber) {
+      connection.reasonCode = ReasonCode.sessionTakenOver;
+      connection.explainEnd('taken_over', 'a later CONNECT was accepted while this one waited');
+      connection.terminate();
+      return false;
+    }
+    const why = whyNoSessionRoom(this.#context, clientId, owner, expirySeconds, packet.will);
+    if (why === null) return true;
+    metrics.sessionsRefused += 1;
+    connection.refuseFor(why, ReasonCode.quotaExceeded);
+    return false;
+  }
+
+  /** Makes the last admission checks. @returns the reason code of a refusal, or 0 */
+  #enter({ client }: Connection): number {
+    const { sessions, admission } = this.#context;
+    const other = connectionOf(sessions.get(client.clientId))?.client;
+    return admission.enter(client, other !== undefined && other.username === client.username);
+  }
+
+  /** The granted Session Expiry Interval. [MQTT-3.1.2-23] */
+  #expirySeconds(packet: ConnectPacket): number {
+    const { sessionExpiryMaxSeconds } = this.#context.limits;
+    let wanted = packet.properties?.sessionExpiryInterval ?? 0;
+    if (packet.protocolVersion !== 5) wanted = packet.cleanStart ? 0 : neverExpires;
+    return Math.min(wanted, sessionExpiryMaxSeconds);
+  }
+
+  /** Resumes or creates the session, and ends its previous connection. [MQTT-3.1.4-3] */
+  #session(
+    connection: Connection,
+    isClean: boolean,
+    expirySeconds: number,
+  ): { session: Session; isResumed: boolean } {
+    const { sessions, metrics, durability } = this.#context;
+    const { clientId } = connection.client;
+    durability?.heldWills.cancel(clientId);
+    const current = sessions.get(clientId);
+    if (current !== undefined && current.outlet !== null) {
+      metrics.takeovers += 1;
+      // This may end the session, and publishes a will that has no delay.
+      current.outlet.disconnect(ReasonCode.sessionTakenOver);
+    } else if (current !== undefined && current.context.wheel.leftMs(current) < 0) {
+      // The session has expired, and only waits for the wheel's next tick.
+      current.onDeadline();
+    }
+    const stored = sessions.get(clientId);
+    if (stored !== undefined && !isClean) {
+      sessions.resumed(stored);
+      this.#onResumed(stored);
+      return { session: stored, isResumed: true };
+    }
+    // [MQTT-3.1.2-4]
+    const isDurable = expirySeconds > 0 && durability !== null;
+    if (stored !== undefined) sessions.end(stored, isDurable, 'cleanStart');
+    const session = sessions.create(clientId, expirySeconds);
+    if (isDurable) durability.begin(session);
+    return { session, isResumed: false };
+  }
+}
