@@ -7,26 +7,22 @@
 import type { ByteStream } from '@godwit/transport';
 import { type Ban, type BanKind, type BanRequest, banMatcher } from './admission/bans.ts';
 import { Entrance, type EntranceOptions, type PublishDecided } from './admission/entrance.ts';
+import { Assembly } from './assembly.ts';
 import type { AttributeChanges, Attributes } from './attributes/attributes.ts';
-import { ClientControl } from './control/client-control.ts';
+import type { ClientControl } from './control/client-control.ts';
 import { type DryRun, dryRun } from './control/dry-run.ts';
-import { packetHandlers } from './handlers/packet-handlers.ts';
-import { checkHooks } from './hooks/check-hooks.ts';
 import type { ClientInfo } from './hooks/hook-types.ts';
-import type { AccessHooks, Hooks } from './hooks/hooks.ts';
-import { Inspector } from './inspect/inspector.ts';
+import type { AccessHooks } from './hooks/hooks.ts';
+import type { Inspector } from './inspect/inspector.ts';
 import { type ClientTraffic, measureTraffic, type TrafficQuery } from './inspect/traffic.ts';
-import { ConnectionTable } from './lifecycle/connection-table.ts';
 import type { Drains } from './lifecycle/drains.ts';
-import { Lifecycle } from './lifecycle/lifecycle.ts';
 import type { Load } from './load/load-monitor.ts';
 import type { MemoryReport, UserMemory } from './load/memory-budget.ts';
-import { MeshHome } from './mesh/mesh-home.ts';
 import type { MessageInit } from './message/encode-message.ts';
 import type { Latencies } from './metrics/latencies.ts';
 import type { MessageCounts } from './metrics/message-counts.ts';
 import type { Metrics } from './metrics/metrics.ts';
-import { type BrokerParts, newContext } from './new-context.ts';
+import type { BrokerParts } from './new-context.ts';
 import { explainAedesMembers } from './options/aedes-members.ts';
 import type {
   AcceptOptions,
@@ -35,16 +31,12 @@ import type {
   DisconnectOptions,
   PublishOptions,
 } from './options/broker-options.ts';
-import { checkListenerOptions, checkOptions } from './options/check-options.ts';
+import { checkEntranceOptions, checkOptions } from './options/check-options.ts';
 import { publishArguments } from './options/publish-arguments.ts';
-import { Presence } from './presence/presence.ts';
 import type { BrokerSubscription, SubscribeOptions } from './program/broker-subscription.ts';
 import { LocalSubscription } from './program/local-subscription.ts';
-import { DelayedMessages } from './publishing/delayed-messages.ts';
-import { LocalPublisher } from './publishing/local-publisher.ts';
 import { type PublishedDurably, publishDurably } from './publishing/publish-durably.ts';
 import type { Reader, Readers } from './reader/reader.ts';
-import { ReaderTable } from './reader/reader-table.ts';
 import type { RefusalLog } from './refusals/refusal-log.ts';
 import { admitsTopic, controlCharacterFault } from './routing/control-characters.ts';
 import type { PayloadSchema } from './schemas/payload-schemas.ts';
@@ -54,7 +46,6 @@ import type { Features } from './settings/features.ts';
 import { fixedLimits, type Limits, resolveLimits } from './settings/limits.ts';
 import type { Mesh } from './shares/mesh-types.ts';
 import type { Queues, Streams } from './streams/stream-types.ts';
-import { StreamsHome } from './streams/streams-home.ts';
 import type { Tracer } from './trace/tracer.ts';
 
 /**
@@ -97,12 +88,8 @@ export class Broker {
   /** The work queues, which give each message to one worker until it succeeds. */
   readonly queues: Queues;
   readonly #context: BrokerParts;
-  readonly #readers: ReaderTable;
-  readonly #publisher: LocalPublisher;
-  readonly #delayed: DelayedMessages;
-  readonly #connections: ConnectionTable;
+  readonly #assembly: Assembly;
   readonly #clients: ClientControl;
-  readonly #lifecycle: Lifecycle;
   /** The entrances that {@link accept} uses, one per acknowledgement level. */
   readonly #entrances: Map<AckLevel, Entrance> = new Map();
   readonly #ack: AckLevel;
@@ -116,57 +103,25 @@ export class Broker {
   /** @throws RangeError for an option that is unknown or out of its range */
   constructor(options: BrokerOptions = {}) {
     checkOptions(options);
-    const { engine } = options;
     this.#ack = checkAckLevel(options.ack ?? 'disk');
     for (const { ack } of [options, ...(options.ackRules ?? [])]) {
-      checkQuorum(ack, engine?.durability);
+      checkQuorum(ack, options.engine?.durability);
     }
-    const context = newContext(options);
-    const { metrics, received, sent, latencies, limits, features } = context;
-    this.metrics = metrics;
-    this.messageCounts = { received, sent };
-    this.latencies = latencies;
-    this.limits = limits;
-    this.features = features;
+    this.#assembly = new Assembly(options);
+    const { context, clients, connections, readers, streams, home, inspector } = this.#assembly;
     this.#context = context;
-    this.#readers = new ReaderTable(context, options.readers ?? {});
-    for (const ban of options.bans ?? []) context.admission.bans.add(ban);
-    this.#publisher = new LocalPublisher(context);
-    this.#delayed = new DelayedMessages(context);
-    const handlers = packetHandlers(context, this.#publisher, this.#delayed);
-    this.#connections = new ConnectionTable(context, handlers, engine);
-    this.#clients = new ClientControl(context, this.#connections.all);
-    const home =
-      options.mesh &&
-      new MeshHome(context, options.mesh, options.strictOrder === true, {
-        publishWill: will => this.#publisher.publishWill(will),
-        onKept: topic => this.#delayed.expect(topic),
-        onGained: () => {
-          this.#delayed.start();
-          context.presence?.onGained();
-          this.#limitOffline();
-        },
-      });
+    this.#clients = clients;
+    this.metrics = context.metrics;
+    this.messageCounts = { received: context.received, sent: context.sent };
+    this.latencies = context.latencies;
+    this.limits = context.limits;
+    this.features = context.features;
     this.mesh = home;
-    context.homes = home?.others ?? null;
-    const streams = new StreamsHome(context, this.#readers, home, options, () =>
-      this.#clients.reauthorize(),
-    );
     this.streams = streams.streams;
     this.queues = streams.queues;
-    context.feeds = streams.feeds;
-    this.#lifecycle = new Lifecycle(context, this.#connections, this.#readers, streams, home);
-    this.dryRun = dryRun(context, this.#readers);
-    this.tracer = this.#connections.tracer;
-    this.inspector = new Inspector({
-      context,
-      connections: this.#connections.all,
-      phase: () => this.#lifecycle.phase,
-      storage: () => context.durability?.health,
-    });
-    engine?.onHealth((health, error) => {
-      if (health === 'failed') this.#lifecycle.fail(() => options.onFailure?.(error!));
-    });
+    this.dryRun = dryRun(context, readers);
+    this.tracer = connections.tracer;
+    this.inspector = inspector;
   }
 
   /**
@@ -174,31 +129,7 @@ export class Broker {
    * no start. Rejects with `EngineError`.
    */
   start(): Promise<void> {
-    const started = this.#lifecycle.start(
-      will => this.#publisher.publishWill(will),
-      // Wills and other homes' messages reach the stored sessions before the start has ended.
-      () => this.#limitOffline(),
-    );
-    // The caller handles a failure.
-    started.then(
-      () => this.#onStarted(),
-      () => {},
-    );
-    return started;
-  }
-
-  #limitOffline(): void {
-    if (this.clientLimits.length > 0) this.#clients.limitOffline();
-  }
-
-  #onStarted(): void {
-    const context = this.#context;
-    this.#delayed.start();
-    if (context.presence !== null) context.presence.start();
-    else
-      context.hookRunner.notify('removing presence records', null, () =>
-        Presence.removeAll(context),
-      );
+    return this.#assembly.start();
   }
 
   /**
@@ -206,17 +137,17 @@ export class Broker {
    * @throws RangeError if there is no such reader
    */
   reader(name: string): Reader {
-    return this.#readers.get(name);
+    return this.#assembly.readers.get(name);
   }
 
   /** Disconnects clients gradually before maintenance. */
   get drains(): Drains {
-    return this.#connections.drains;
+    return this.#assembly.connections.drains;
   }
 
   /** Adds, changes and removes readers while the broker runs. */
   get readers(): Readers {
-    return this.#readers;
+    return this.#assembly.readers;
   }
 
   /**
@@ -225,7 +156,10 @@ export class Broker {
    * checking schemas.
    */
   publishDurably(messages: readonly MessageInit[]): Promise<PublishedDurably> {
-    return publishDurably(this.#context, this.#lifecycle.phase === 'running' ? messages : []);
+    return publishDurably(
+      this.#context,
+      this.#assembly.lifecycle.phase === 'running' ? messages : [],
+    );
   }
 
   /** Serves a client on `stream`, which must be fresh: nothing read, no handlers set. */
@@ -235,7 +169,7 @@ export class Broker {
       entrance = this.#newEntrance({ ack });
       this.#entrances.set(ack, entrance);
     }
-    this.#accept(stream, entrance);
+    this.#assembly.accept(stream, entrance);
   }
 
   /**
@@ -250,19 +184,10 @@ export class Broker {
     options: EntranceOptions,
     onPublishDecided?: PublishDecided,
   ): (stream: ByteStream, node?: string) => void {
-    checkListenerOptions(options);
-    if (options.access) checkHooks(options.access, 'access');
-    const { interceptPublish }: Hooks = options.access ?? {};
-    if (interceptPublish && !this.#context.hooks.interceptPublish)
-      throw new RangeError("access.interceptPublish: belongs in the broker's hooks");
+    checkEntranceOptions(options, this.#context.hooks);
     const entrance = this.#newEntrance(options);
     entrance.onPublishDecided = onPublishDecided;
-    return (stream, node) => this.#accept(stream, entrance, node);
-  }
-
-  #accept(stream: ByteStream, entrance: Entrance, node?: string): void {
-    if (this.#lifecycle.phase === 'running') this.#connections.accept(stream, entrance, node);
-    else this.#connections.refuse(stream);
+    return (stream, node) => this.#assembly.accept(stream, entrance, node);
   }
 
   #newEntrance(options: EntranceOptions): Entrance {
@@ -291,7 +216,7 @@ export class Broker {
     const isRemoval = init.retain && init.payload.length === 0;
     if (!isRemoval && !admitsTopic(this.#context, null, topic))
       throw new RangeError(controlCharacterFault);
-    return this.#publisher.publish(init);
+    return this.#assembly.publisher.publish(init);
   }
 
   /**
@@ -310,7 +235,7 @@ export class Broker {
   ): BrokerSubscription {
     if (none.length > 0)
       throw new TypeError('subscribe takes no callback; write broker.subscribe(filter).each(…)');
-    if (this.#lifecycle.phase === 'closing') throw new Error('the broker is closed');
+    if (this.#assembly.lifecycle.phase === 'closing') throw new Error('the broker is closed');
     return new LocalSubscription(this.#context, filter, options);
   }
 
@@ -367,7 +292,8 @@ export class Broker {
     if (isFirst && schemas.length === 0) return;
     this.#context.schemas.replace(schemas);
     // A cached permission may be for a topic below `$rejected/`.
-    if (isFirst) for (const connection of this.#connections.all) connection.allowedRoute = null;
+    if (isFirst)
+      for (const connection of this.#assembly.connections.all) connection.allowedRoute = null;
   }
 
   /**
@@ -396,7 +322,7 @@ export class Broker {
    * @internal
    */
   traffic(query: TrafficQuery): Promise<ClientTraffic[]> {
-    return measureTraffic(this.#connections.all, this.#context.clock, query);
+    return measureTraffic(this.#assembly.connections.all, this.#context.clock, query);
   }
 
   /**
@@ -430,7 +356,7 @@ export class Broker {
    * @internal
    */
   get endings(): ReadonlyMap<number, number> {
-    return this.#connections.endings;
+    return this.#assembly.connections.endings;
   }
 
   /** The memory budget (`limits.memoryBudgetBytes`), and what holds how much of it. */
@@ -565,8 +491,6 @@ export class Broker {
    * Resolves when all connections are closed and all data is stored. Close your listeners first.
    */
   close(options: CloseOptions = {}): Promise<void> {
-    this.#delayed.stop();
-    this.#context.presence?.stop();
-    return this.#lifecycle.close(options);
+    return this.#assembly.close(options);
   }
 }

@@ -6,6 +6,7 @@
 import { isThenable, nearest } from '@godwit/runtime';
 import type { EntranceOptions } from '../admission/entrance.ts';
 import { checkHooks, hookMeantBy, isAccessHook, misspelled } from '../hooks/check-hooks.ts';
+import type { AsyncHooks, Hooks } from '../hooks/hooks.ts';
 import { reportUnknownName } from '../hooks/unknown-names.ts';
 import { topicRuleFaults } from '../routing/topic-rules.ts';
 import { defaultFeatures } from '../settings/features.ts';
@@ -189,4 +190,13 @@ export function checkListenerOptions(options: object): void {
       report('tls.requestCert', !tls.requestCert && !tls.requestClientCert);
     }
   }
+}
+
+/** Checks the options of `Broker.entrance`. @param hooks the broker's own hooks */
+export function checkEntranceOptions(options: EntranceOptions, hooks: AsyncHooks): void {
+  checkListenerOptions(options);
+  if (options.access) checkHooks(options.access, 'access');
+  const { interceptPublish }: Hooks = options.access ?? {};
+  if (interceptPublish && !hooks.interceptPublish)
+    throw new RangeError("access.interceptPublish: belongs in the broker's hooks");
 }
