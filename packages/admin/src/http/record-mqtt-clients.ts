@@ -1,7 +1,7 @@
 /** Records the MQTT clients that connect to the admin listener by mistake. */
 import type { Server } from 'node:http';
 import type { Socket } from 'node:net';
-import { spokenProtocol } from '@godwit/transport/internal/first-bytes';
+import { spokenProtocol } from '@godwit/runtime/internal';
 import type { AdminSystem } from '../admin-system.ts';
 
 export function recordMqttClients(server: Server, system: AdminSystem): void {

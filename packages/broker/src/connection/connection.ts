@@ -12,8 +12,8 @@ import {
 } from '@godwit/protocol';
 import type { InboundAliases } from '@godwit/protocol/internal';
 import { errorText } from '@godwit/runtime';
+import { closedAfterTls, spokenProtocol, triedText } from '@godwit/runtime/internal';
 import type { ByteStream, StreamHandlers } from '@godwit/transport';
-import { closedAfterTls, spokenProtocol, triedText } from '@godwit/transport/internal/first-bytes';
 import type { Ticket } from '../admission/entrance.ts';
 import { subackCode } from '../hooks/answers.ts';
 import { hookClient } from '../hooks/hook-arguments.ts';

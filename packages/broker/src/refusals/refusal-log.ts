@@ -5,7 +5,7 @@
 
 import { ReasonCode } from '@godwit/protocol';
 import { BoundedMap, type Clock, callGuarded, warnOnce } from '@godwit/runtime';
-import { sentNothing } from '@godwit/transport/internal/first-bytes';
+import { sentNothing } from '@godwit/runtime/internal';
 import { EventRecord } from '../events/event-record.ts';
 import { type EventSection, entriesMax, type SectionRules } from '../events/event-section.ts';
 import { causeOf, causes, type RefusalCause } from './causes.ts';

@@ -2,6 +2,7 @@
 
 import { existsSync } from 'node:fs';
 import { systemClock } from '@godwit/runtime';
+import { worstAlarm } from '@godwit/runtime/internal';
 import { setProcessBudget } from '@godwit/runtime/memory';
 import {
   type ConfigSources,
@@ -10,7 +11,6 @@ import {
   portMax,
   readConfig,
 } from '@godwit/server';
-import { worstAlarm } from '@godwit/server/internal/worst-alarm';
 import { dedicateProcess, type RunningServer, startServer } from '@godwit/server/threads';
 import { Command } from 'commander';
 import { append } from '../arguments/append.ts';

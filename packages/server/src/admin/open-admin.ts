@@ -9,9 +9,9 @@ import {
 } from '@godwit/admin';
 import { dashboardFolder } from '@godwit/dashboard';
 import { systemClock } from '@godwit/runtime';
+import { worstAlarm } from '@godwit/runtime/internal';
 import type { AdminConfig } from '../config/config.ts';
 import type { FrontEnd } from '../listeners/front-end.ts';
-import { worstAlarm } from '../log/worst-alarm.ts';
 import { AdminCredentials } from './admin-credentials.ts';
 import { type Administered, adminSystem } from './admin-system.ts';
 import type { PasswordTable } from './admin-user.ts';

@@ -1,8 +1,8 @@
 /** One connection from being accepted until it is a TLS stream, or is refused. */
 
 import { X509Certificate } from 'node:crypto';
+import { sentNothing, withSpokenProtocol } from '@godwit/runtime/internal';
 import type { PeerCertificate } from '@godwit/transport';
-import { sentNothing, withSpokenProtocol } from '@godwit/transport/internal/first-bytes';
 import type { TlsServerOptions } from '@godwit/transport/node';
 import {
   certificateRefusal,

@@ -2,13 +2,9 @@
 
 import { hash } from 'node:crypto';
 import { errorText, warnOnce } from '@godwit/runtime';
+import { closedAfterTls, sentNothing, withProtocolUnlessHttp } from '@godwit/runtime/internal';
 import type { ByteStream, StreamHandlers } from '@godwit/transport';
 import type { Networks } from '@godwit/transport/internal';
-import {
-  closedAfterTls,
-  sentNothing,
-  withProtocolUnlessHttp,
-} from '@godwit/transport/internal/first-bytes';
 import type { UpgradeOptions } from '@godwit/transport/node';
 import {
   chooseSubprotocol,

@@ -12,7 +12,7 @@ import {
   timeoutAfter,
   warnOnce,
 } from '@godwit/runtime';
-import { sentNothing } from '../first-bytes.ts';
+import { sentNothing } from '@godwit/runtime/internal';
 import { Networks } from '../stream/networks.ts';
 import { type Peer, peerOf } from '../stream/peer.ts';
 import { HandshakeBacklog } from './handshake-backlog.ts';

@@ -14,7 +14,7 @@ import {
   type TLSSocket,
 } from 'node:tls';
 import { Portions, systemClock } from '@godwit/runtime';
-import { withSpokenProtocol } from '../first-bytes.ts';
+import { withSpokenProtocol } from '@godwit/runtime/internal';
 import type { PendingHandshake } from '../socket/pending-handshakes.ts';
 import { readFront } from '../socket/socket-stream.ts';
 import { TicketExpiry } from './ticket-expiry.ts';

@@ -2,7 +2,7 @@
 
 import type { IncomingMessage, Server } from 'node:http';
 import type { Socket } from 'node:net';
-import { closedAfterTls, withProtocolUnlessHttp } from '../first-bytes.ts';
+import { closedAfterTls, withProtocolUnlessHttp } from '@godwit/runtime/internal';
 import { bindPort, type Handle, type ListenPortOptions } from '../socket/bound-server.ts';
 import { type PendingHandshake, PendingHandshakes } from '../socket/pending-handshakes.ts';
 import { readSocketHeader } from '../socket/proxy-reader.ts';

@@ -8,8 +8,8 @@ import {
   clusterProblem,
 } from '@godwit/admin';
 import { sleep } from '@godwit/runtime';
+import { worstAlarm } from '@godwit/runtime/internal';
 import { NEWEST_FORMAT } from '@godwit/storage-local';
-import { worstAlarm } from '../../log/worst-alarm.ts';
 import { isLoopback } from '../../loopback.ts';
 import { version } from '../../version.ts';
 import { clockFault } from '../failover/join-cluster.ts';

@@ -1,5 +1,9 @@
 /** Words the worst alarm for the one status line that a process has, as in `systemctl status`. */
-import type { Alarm } from '@godwit/admin';
+
+interface Alarm {
+  readonly severity: string;
+  readonly message: string;
+}
 
 /** The numbers in an alarm change each second, so the line changes at most once in this time. */
 const steadyMs = 5000;

@@ -1,0 +1,13 @@
+/**
+ * Names for Godwit's own packages. They may change in any release.
+ * The broker's main entry loads this entry, so it must not use Node's modules.
+ */
+export {
+  closedAfterTls,
+  sentNothing,
+  spokenProtocol,
+  triedText,
+  withProtocolUnlessHttp,
+  withSpokenProtocol,
+} from './first-bytes.ts';
+export { worstAlarm } from './worst-alarm.ts';
