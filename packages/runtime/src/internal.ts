@@ -10,4 +10,5 @@ export {
   withProtocolUnlessHttp,
   withSpokenProtocol,
 } from './first-bytes.ts';
+export { waitAtMost } from './wait-at-most.ts';
 export { worstAlarm } from './worst-alarm.ts';

@@ -1,4 +1,5 @@
 /** Collects a report from every home each second, and derives the statistics and alarms of all. */
+import { waitAtMost } from '@godwit/runtime/internal';
 import type { Alarm } from '../alarms/alarm.ts';
 import { isSameAlarm } from '../alarms/alarm-subject.ts';
 import { brokerAlarm, withNextStep } from '../alarms/broker-alarm.ts';
@@ -42,14 +43,11 @@ export class HomeReports {
   async sample(hasTotals: boolean): Promise<Sample> {
     const homes = this.#homes;
     for (const home of this.#latest.keys()) if (!homes.includes(home)) this.#latest.delete(home);
-    const waited = Promise.withResolvers<void>();
-    const timer = this.#admin.system.clock.after(waitMs, waited.resolve);
     const requests = this.#ask(
       homes.filter(home => !this.#unmerged.has(home)),
       hasTotals,
     );
-    await Promise.race([requests, waited.promise]);
-    timer.cancel();
+    await waitAtMost(this.#admin.system.clock, waitMs, requests);
     await this.#requests.get(firstHome);
     // A busy home is no missing home: its previous sample stands in until its request times out.
     const samples = homes.flatMap(home => {

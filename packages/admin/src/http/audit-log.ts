@@ -3,7 +3,9 @@
  * the data directory. Changes have a shelf of their own, so that a flood of failed sign-ins, of
  * refused requests or of messages cannot push them out.
  */
+
 import { Serializer } from '@godwit/runtime';
+import { waitAtMost } from '@godwit/runtime/internal';
 import type { AdminSystem } from '../admin-system.ts';
 import type { AuditChange, AuditEntry } from '../audit-entry.ts';
 import { AuditShelf } from './audit-shelf.ts';
@@ -69,14 +71,7 @@ export class AuditLog {
       this.#nextWrite = null;
       return this.#write();
     });
-    const written = this.#nextWrite;
-    return new Promise(resolve => {
-      const timer = this.#system.clock.after(waitMs, resolve);
-      void written.then(() => {
-        timer.cancel();
-        resolve();
-      });
-    });
+    return waitAtMost(this.#system.clock, waitMs, this.#nextWrite);
   }
 
   close(): void {

@@ -1,5 +1,6 @@
 /** Starts and stops the parts of a broker in the right order. */
 
+import { waitAtMost } from '@godwit/runtime/internal';
 import { EngineError } from '@godwit/storage';
 import type { Durability } from '../durable/durability.ts';
 import { homeOwner } from '../format/session-record.ts';
@@ -137,9 +138,6 @@ export class Lifecycle {
   /** Waits for the readers' positions and the workers' answers, but not for ever on a full disk. */
   async #flushStreams(): Promise<void> {
     const { clock, limits } = this.#context;
-    const { promise, resolve } = Promise.withResolvers<void>();
-    const timer = clock.after(Math.max(flushMsMin, limits.closeGraceMs), resolve);
-    await Promise.race([promise, this.#streams.flush()]);
-    timer.cancel();
+    await waitAtMost(clock, Math.max(flushMsMin, limits.closeGraceMs), this.#streams.flush());
   }
 }

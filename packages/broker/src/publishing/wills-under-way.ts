@@ -2,7 +2,9 @@
  * The wills that are due, but have not reached all receivers' queues yet. The next connection of
  * such a will's client is not read until they have, so nothing from it overtakes the will.
  */
+
 import type { DatelessClock } from '@godwit/runtime';
+import { waitAtMost } from '@godwit/runtime/internal';
 import type { Durability } from '../durable/durability.ts';
 import type { OtherHomes } from '../routing/other-homes.ts';
 
@@ -43,15 +45,8 @@ export class WillsUnderWay {
     const queued = this.#byClientId.get(clientId);
     if (queued === undefined) return undefined;
     const { clock, homes } = this.#context;
-    return new Promise(resolve => {
-      const timer = clock.after(waitMsMax, resolve);
-      void queued
-        .then(() => homes?.forwarded('linked'))
-        .then(() => {
-          timer.cancel();
-          resolve();
-        });
-    });
+    const forwarded = queued.then(() => homes?.forwarded('linked'));
+    return waitAtMost(clock, waitMsMax, forwarded);
   }
 
   #settled(): Promise<void> | undefined {

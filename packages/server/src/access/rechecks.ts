@@ -2,11 +2,13 @@
  * Asks databases, services and directories again about their connected clients. A changed answer
  * takes the same way as a changed stored user: the broker reauthorizes the client.
  */
+
 import { type ChainDecision, Identity, type Verdict } from '@godwit/auth';
 import type { Broker, ConnectRequest } from '@godwit/broker';
 import { shownUsername } from '@godwit/broker/internal';
 import { ReasonCode } from '@godwit/protocol';
 import type { Clock, Timer } from '@godwit/runtime';
+import { waitAtMost } from '@godwit/runtime/internal';
 import type { AttributeConfig } from '../config/config.ts';
 import { hasAutomaticRechecks, hasRechecks } from '../config/sections/authenticator-keys.ts';
 import type { FrontEnd } from '../listeners/front-end.ts';
@@ -169,7 +171,7 @@ export class Rechecks implements LoginEvents {
     const results = logins.map(async login => {
       if (await this.#add(login, logins.length <= urgentClientsMax)) pending -= 1;
     });
-    await this.#within(requestWaitMs, Promise.all(results));
+    await waitAtMost(this.#clock, requestWaitMs, Promise.all(results));
     const report = { clients: logins.length, pending };
     await this.#reauthorize();
     return report;
@@ -186,7 +188,7 @@ export class Rechecks implements LoginEvents {
     const { hasUrgentRoom } = queue;
     const done = queue.add(login, hasUrgentRoom);
     if (!hasUrgentRoom) return undefined;
-    login.refusalWait = this.#within(refusalWaitMs, done).then(() => {
+    login.refusalWait = waitAtMost(this.#clock, refusalWaitMs, done).then(() => {
       login.refusalWait = null;
       void done.then(() => {
         login.refusalWait = undefined;
@@ -289,12 +291,5 @@ export class Rechecks implements LoginEvents {
     const { clientId, username = clientId } = login.client;
     // A listener with usernameAsClientId replaces the identifier after the login.
     return [clientId, username].some(id => FollowedLogin.of(inspector.client(id)) === login);
-  }
-
-  async #within(ms: number, work: Promise<unknown>): Promise<void> {
-    const late = Promise.withResolvers<void>();
-    const timer = this.#clock.after(ms, late.resolve);
-    await Promise.race([work, late.promise]);
-    timer.cancel();
   }
 }

@@ -3,10 +3,12 @@
  * No client waits for it, and its failures are only logged. Each chunk is one {@link Write} as
  * deflated JSON.
  */
+
 import { promisify } from 'node:util';
 import { deflateRaw, inflateRawSync } from 'node:zlib';
 import type { EventRecord, StoredEvents } from '@godwit/broker/internal';
 import { type Clock, errorText, Serializer, type Timer } from '@godwit/runtime';
+import { waitAtMost } from '@godwit/runtime/internal';
 import type { Stream, Streams } from '@godwit/storage';
 import type { Log } from '../log/log.ts';
 
@@ -69,20 +71,14 @@ export class EventStore {
     this.#parts = parts;
     parts.record.onChange = isNew => this.#schedule(isNew);
     // The first write marks the record as in use, so that the next start can notice a kill.
-    parts.record.restored = this.#inTime(this.#store(false), restoreMsMax);
+    parts.record.restored = waitAtMost(parts.clock, restoreMsMax, this.#store(false));
   }
 
   /** Writes the last events, and marks the stop as clean. */
   close(): Promise<void> {
     this.#next?.timer.cancel();
-    this.#closing ??= this.#inTime(this.#store(true), stopMsMax);
+    this.#closing ??= waitAtMost(this.#parts.clock, stopMsMax, this.#store(true));
     return this.#closing;
-  }
-
-  #inTime(work: Promise<void>, waitMsMax: number): Promise<void> {
-    const late = Promise.withResolvers<void>();
-    const timer = this.#parts.clock.after(waitMsMax, late.resolve);
-    return Promise.race([work, late.promise]).then(() => timer.cancel());
   }
 
   #schedule(isNew: boolean): void {

@@ -1,4 +1,5 @@
 /** Caches the pages of a long list, fetching each when it scrolls into view. */
+import { BoundedMap } from '@godwit/runtime';
 import { signal } from '@preact/signals';
 import type { Page } from '../api/answers.ts';
 
@@ -24,7 +25,7 @@ export class PagedRows<T> {
   readonly #load: LoadRows<T>;
   readonly #rowsMax: number;
   /** Cached pages by number, most recently viewed last. */
-  readonly #pages = new Map<number, readonly T[]>();
+  readonly #pages = new BoundedMap<number, readonly T[]>(pagesMax);
   readonly #version = signal(0);
   readonly #request = new AbortController();
   readonly #loading = new Set<number>();
@@ -132,12 +133,9 @@ export class PagedRows<T> {
       const page = await this.#loadPage(at);
       const { items, next, total } = page;
       this.#isPartial = isPartial(page);
-      this.#pages.delete(at);
       this.#pages.set(at, items);
       this.#count(offset + items.length, next, total);
       this.#error = undefined;
-      const [oldest] = this.#pages.keys();
-      if (this.#pages.size > pagesMax) this.#pages.delete(oldest);
     } catch (error) {
       this.#error = (error as Error).message;
     }
