@@ -161,7 +161,7 @@ export interface Client extends AsyncDisposable {
    * Sends DISCONNECT and closes. Unacknowledged messages reject with code 'closed'. With `drain` it
    * first lets running handlers finish and waits for those messages, reconnecting if necessary; a
    * second call without `drain` ends that wait. Unread messages stay with the server.
-   * When `signal` or `timeoutMs` ends the call early, the connection is cut. It rejects only for
+   * When `signal` or `timeoutMs` ends the call early, the connection is closed. It rejects only for
    * invalid options.
    */
   close(options?: CloseOptions): Promise<void>;

@@ -30,7 +30,7 @@ export interface AlarmFields {
   readonly holders: readonly string[];
   /** The sessions, users and subtrees that hold the most memory, as text for people. */
   readonly largest: readonly string[];
-  /** The command lines that delete the data of the largest holders of memory. */
+  /** The command lines that delete the data that takes the most memory. */
   readonly commands: readonly string[];
   readonly state: string;
   readonly reasons: readonly string[];

@@ -224,7 +224,7 @@ const kinds: { readonly [Code in BrokerAlarmCode]: AlarmKind<Code> } = {
     name: 'memory',
     severity: 'warning',
     message: ({ holders, count, largest = [] }) =>
-      `the memory budget (limits.memoryBudgetBytes) has no room for these holders: ${holders.join(', ')}; ${count} refused in the last minute` +
+      `the memory budget (limits.memoryBudgetBytes) has no room for these kinds of data: ${holders.join(', ')}; ${count} refused in the last minute` +
       (largest.length === 0 ? '' : `; the most is held by ${largest.join(', ')}`),
     nextStep: ({ commands = [] }) =>
       commands.length === 0

@@ -47,7 +47,7 @@ slow.
 packet of the clients that \`clientId\`, \`username\` or \`address\` name, or for each PUBLISH whose
 topic matches the filter \`topic\`; all that is given must hold, and something must be. It ends after
 \`packets\` (1,000 by default, at most 100,000) or \`seconds\` (60 by default, at most 3,600). Passwords
-are hidden, payloads cut after 256 bytes. Who traces what is logged.
+are hidden, and payloads are truncated after 256 bytes. Who traces what is logged.
 `;
 
 interface ObjectSchema {

@@ -67,7 +67,9 @@ export const serverRoutes: readonly ApiRoute[] = [
           heapOption: z.string().optional(),
         })
         .optional()
-        .describe('The memory budget, the pool that its holders share, and the bytes of each.'),
+        .describe(
+          'The memory budget, the pool that all kinds of data share, and the bytes of each.',
+        ),
       largestHolders: z
         .array(
           z.object({

@@ -78,7 +78,7 @@ export interface Hooks {
   onLoad?(load: Load): void;
   /** A session's queue has reached 80 % of a bound, or is full. */
   onQueueAlarm?(alarm: QueueAlarm): void;
-  /** The memory budget has refused these holders in the last second. */
+  /** The memory budget has refused these kinds of data in the last second. */
   onMemoryFull?(holders: readonly string[]): void;
   /** The storage engine's health has changed, for example to `full`. */
   onStorageHealth?(health: EngineHealth): void;

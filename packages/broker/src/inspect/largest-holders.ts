@@ -91,7 +91,7 @@ export class LargestHolders {
       const bytesMin = memory.report.poolBytes * namedFraction;
       this.latest = largest(found, found.length).filter(({ bytes }) => bytes >= bytesMin);
     } catch (error) {
-      hookRunner.failed('searching the largest holders of memory', null, error);
+      hookRunner.failed('searching the largest uses of memory', null, error);
     }
     this.#tookMs = clock.monotonicMs() - this.#startMs;
     timer.cancel();

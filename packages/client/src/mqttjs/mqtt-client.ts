@@ -73,7 +73,7 @@ export class MqttClient extends Emitter<MqttClientEventCallbacks> {
   disconnected = false;
   /** The options. Changes apply from the next attempt on. */
   options: IClientOptions;
-  /** The current attempt or connection. `destroy()` cuts it, and the client reconnects. */
+  /** The current attempt or connection. `destroy()` closes it, and the client reconnects. */
   stream: ConnectionStream = new ConnectionStream();
   /** The CONNACK properties of the current connection, or of the latest refusal. */
   serverProperties: IConnackPacket['properties'];
@@ -274,7 +274,7 @@ export class MqttClient extends Emitter<MqttClientEventCallbacks> {
   }
 
   /**
-   * Waits for acknowledgements while the connection lasts, then disconnects. `force` cuts the
+   * Waits for acknowledgements while the connection lasts, then disconnects. `force` closes the
    * connection at once, even during an earlier `end`, and the server publishes the will. With
    * invalid `options` the client still ends, and `done` gets the error.
    */

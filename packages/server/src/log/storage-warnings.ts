@@ -9,7 +9,7 @@ const queueTexts = {
 } as const;
 
 const memoryText =
-  'the memory budget (limits.memoryBudgetBytes) has no room for these holders; see "godwit ctl status"';
+  'the memory budget (limits.memoryBudgetBytes) has no room for these kinds of data; see "godwit ctl status"';
 const fullText = 'storage is full (the disk or storage.bytesMax); nothing new can be stored';
 /** The log names a refused holder of memory once in this time. */
 const memoryRepeatMs = 600_000;

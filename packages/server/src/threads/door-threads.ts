@@ -129,7 +129,7 @@ export class DoorThreads<Door> {
     this.#threads.delete(number);
     if (this.#isClosed) return;
     const { log, faults } = this.#parts.front;
-    log.error('a door has died and its clients are cut; starting another', {
+    log.error('a door has died and its clients are disconnected; starting another', {
       error: error.message,
     });
     faults.set('doors', `the thread door-${number} has died and is not replaced yet`);

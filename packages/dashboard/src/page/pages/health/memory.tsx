@@ -19,12 +19,12 @@ const titles: Readonly<Record<string, string>> = {
 };
 
 const columns: readonly SimpleColumn<[string, number]>[] = [
-  { title: 'Holder', cell: ([holder]) => titles[holder] ?? holder },
+  { title: 'Kind of data', cell: ([holder]) => titles[holder] ?? holder },
   { title: 'Size', isNumber: true, cell: ([, size]) => bytes(size) },
 ];
 
 const largestColumns: readonly SimpleColumn<NonNullable<Status['largestHolders']>[number]>[] = [
-  { title: 'Largest holders', cell: ({ description }) => description },
+  { title: 'Largest uses', cell: ({ description }) => description },
   { title: 'Size', isNumber: true, cell: holder => bytes(holder.bytes) },
   { title: 'To delete it', cell: ({ command }) => command && <code>{command}</code> },
 ];
@@ -46,7 +46,7 @@ export function Memory({ report, largest = [] }: Props) {
       </p>
       {largest.length > 0 && (
         <SimpleTable
-          label="Largest holders of memory"
+          label="Largest uses of memory"
           rows={largest}
           keyOf={({ kind, name }) => `${kind} ${name}`}
           columns={largestColumns}
