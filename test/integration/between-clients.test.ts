@@ -8,7 +8,7 @@ import { skipWhereMissing } from '../support/installed.ts';
 import { mosquittoClients } from '../support/mosquitto-clients.ts';
 import { mqttJs } from '../support/mqtt-js.ts';
 import { Paho } from '../support/paho.ts';
-import { type Server, startGodwit } from '../support/server.ts';
+import { type Server, socketBroker } from '../support/server.ts';
 import { allQoS, allVersions, type Software, versionNames } from '../support/software.ts';
 
 const all: readonly Software[] = [godwitClient, mosquittoClients, new Paho(), mqttJs];
@@ -17,7 +17,7 @@ suite('through our broker', { timeout: suiteMs }, () => {
   const fixture = new Fixture({ after });
   let server: Server;
   before(async () => {
-    server = fixture.own(await startGodwit());
+    server = fixture.own(await socketBroker());
     for (const software of all) fixture.own(software);
   });
   const port = (): number => server.port;

@@ -2,7 +2,7 @@
 import { deepEqual, equal } from 'node:assert/strict';
 import { test } from 'node:test';
 import { mosquittoMissing, startMosquitto } from '@godwit/testkit/mosquitto';
-import { startGodwit } from '../support/server.ts';
+import { socketBroker } from '../support/server.ts';
 import { Site } from '../support/site.ts';
 
 test('a bridge gets no echo and keeps RETAIN', { skip: mosquittoMissing }, async t => {
@@ -10,7 +10,7 @@ test('a bridge gets no echo and keeps RETAIN', { skip: mosquittoMissing }, async
   const arrived = Promise.withResolvers<void>();
   const site = new Site(t);
   const godwit = site.own(
-    await startGodwit({
+    await socketBroker({
       hooks: {
         onSubscribe: () => subscribed.resolve(),
         onPublish(_, { topic }) {

@@ -8,7 +8,7 @@ import { mosquittoMissing, startMosquitto } from '@godwit/testkit/mosquitto';
 import { freshTopic } from '../support/exchange.ts';
 import { deadlineMs, suiteMs } from '../support/inbox.ts';
 import { skipWhereMissing } from '../support/installed.ts';
-import { type Server, startGodwit } from '../support/server.ts';
+import { type Server, socketBroker } from '../support/server.ts';
 import { freshClientId } from '../support/software.ts';
 
 const timeoutMs = deadlineMs;
@@ -16,7 +16,7 @@ const kept = { qos: 1, retain: true, timeoutMs } as const;
 const live = { qos: 1, timeoutMs } as const;
 
 const servers = [
-  { name: 'our broker', missing: false, start: startGodwit },
+  { name: 'our broker', missing: false, start: socketBroker },
   { name: 'mosquitto', missing: mosquittoMissing, start: startMosquitto },
 ] as const;
 

@@ -8,11 +8,11 @@ import { Fixture } from '@godwit/testkit/fixture';
 import { mosquittoMissing, startMosquitto } from '@godwit/testkit/mosquitto';
 import { suiteMs } from '../support/inbox.ts';
 import { skipWhereMissing } from '../support/installed.ts';
-import { startGodwit } from '../support/server.ts';
+import { socketBroker } from '../support/server.ts';
 
 const timeoutMs = 60_000;
 const brokers = [
-  { name: 'godwit', start: () => startGodwit(), missing: false },
+  { name: 'godwit', start: () => socketBroker(), missing: false },
   { name: 'mosquitto', start: startMosquitto, missing: mosquittoMissing },
 ] as const;
 
@@ -69,7 +69,7 @@ for (const { name, start, missing } of brokers) {
 
 test('a server that forgets all: answers find their way again', { timeout: suiteMs }, async t => {
   const fixture = new Fixture(t);
-  const before = fixture.own(await startGodwit());
+  const before = fixture.own(await socketBroker());
   const url = `mqtt://127.0.0.1:${before.port}`;
   const reconnect = { minMs: 10, maxMs: 50 };
   await using service = await connect(url, { reconnect });
@@ -81,7 +81,7 @@ test('a server that forgets all: answers find their way again', { timeout: suite
   equal((await requester.request('echo', '1', { timeoutMs })).text(), '1');
   const isBack = new Promise(resolve => service.on('up', resolve));
   await before[Symbol.asyncDispose]();
-  fixture.own(await startGodwit({}, before.port));
+  fixture.own(await socketBroker({}, before.port));
   await isBack;
   // answered after the renewal, which went first
   await service.publish('there', '', { qos: 1, timeoutMs });

@@ -13,7 +13,7 @@ import { mosquittoMissing, startMosquitto } from '@godwit/testkit/mosquitto';
 import { Program } from '@godwit/testkit/program';
 import { suiteMs } from '../support/inbox.ts';
 import { skipWhereMissing } from '../support/installed.ts';
-import { type Server, startGodwit } from '../support/server.ts';
+import { type Server, socketBroker } from '../support/server.ts';
 import { freshClientId } from '../support/software.ts';
 
 const cycles = 15;
@@ -101,7 +101,7 @@ async function killAgainAndAgain(server: Server): Promise<void> {
 
 suite('a client that is killed goes on with its store', { timeout: suiteMs * 2 }, () => {
   test('on our broker', async () => {
-    await using server = await startGodwit();
+    await using server = await socketBroker();
     await killAgainAndAgain(server);
   });
 
@@ -113,7 +113,7 @@ suite('a client that is killed goes on with its store', { timeout: suiteMs * 2 }
 
   test('a second process is refused, with a message that names the first', async t => {
     const fixture = new Fixture(t);
-    await using server = await startGodwit();
+    await using server = await socketBroker();
     const url = `mqtt://127.0.0.1:${server.port}`;
     const directory = fixture.folder;
     let error: Error | undefined;

@@ -10,7 +10,7 @@ import { Fixture } from '@godwit/testkit/fixture';
 import { freePort } from '@godwit/testkit/free-port';
 import { examplesOf } from '../../tools/docs/examples.ts';
 import { readTree } from '../../tools/tidy/tree.ts';
-import { startGodwit } from '../support/server.ts';
+import { socketBroker } from '../support/server.ts';
 
 const run = promisify(execFile);
 const root = fileURLToPath(new URL('../..', import.meta.url));
@@ -55,7 +55,7 @@ suite('examples of the documentation', () => {
     if (isRunElsewhere) continue;
     test(place, async t => {
       if (code.includes('1883') && !/\blisten\w*\(/.test(code))
-        new Fixture(t).own(await startGodwit({}, ports[index]));
+        new Fixture(t).own(await socketBroker({}, ports[index]));
       const program = join(folder, `example-${index}.ts`);
       const { stdout } = await run(process.execPath, ['--conditions=godwit-source', program], {
         cwd: root,

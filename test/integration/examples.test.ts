@@ -7,7 +7,7 @@ import { suite, test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { suiteMs } from '../support/inbox.ts';
-import { startGodwit } from '../support/server.ts';
+import { socketBroker } from '../support/server.ts';
 
 const run = promisify(execFile);
 const root = fileURLToPath(new URL('../..', import.meta.url));
@@ -40,7 +40,7 @@ const expected: Readonly<Record<string, readonly string[]>> = {
 suite('examples', { timeout: suiteMs }, () => {
   for (const name of readdirSync(folder).filter(name => name.endsWith('.ts'))) {
     test(name, async () => {
-      await using server = await startGodwit();
+      await using server = await socketBroker();
       const url = `mqtt://127.0.0.1:${server.port}`;
       const args = ['--conditions=godwit-source', join(folder, name), url];
       const { stdout } = await run(process.execPath, args, { cwd: root, timeout: 300_000 });

@@ -8,7 +8,7 @@ import { exchangeSuite } from '../support/exchange.ts';
 import { suiteMs } from '../support/inbox.ts';
 import { skipWhereMissing } from '../support/installed.ts';
 import { mosquittoClients } from '../support/mosquitto-clients.ts';
-import { type Server, startGodwit } from '../support/server.ts';
+import { type Server, socketBroker } from '../support/server.ts';
 import { allVersions } from '../support/software.ts';
 
 suite('mosquitto_pub and mosquitto_sub', {
@@ -18,7 +18,7 @@ suite('mosquitto_pub and mosquitto_sub', {
   const fixture = new Fixture({ after });
   let server: Server;
   before(async () => {
-    server = fixture.own(await startGodwit());
+    server = fixture.own(await socketBroker());
     fixture.own(mosquittoClients);
   });
 

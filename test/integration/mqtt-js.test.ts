@@ -7,14 +7,14 @@ import { exchangeSuite } from '../support/exchange.ts';
 import { Inbox, suiteMs } from '../support/inbox.ts';
 import { skipWhereMissing } from '../support/installed.ts';
 import { mqttJs } from '../support/mqtt-js.ts';
-import { type Server, startGodwit } from '../support/server.ts';
+import { type Server, socketBroker } from '../support/server.ts';
 import { allVersions } from '../support/software.ts';
 
 suite('MQTT.js', { skip: skipWhereMissing(mqttJs.missing), timeout: suiteMs }, () => {
   const fixture = new Fixture({ after });
   let server: Server;
   before(async () => {
-    server = fixture.own(await startGodwit());
+    server = fixture.own(await socketBroker());
     fixture.own(mqttJs);
   });
 

@@ -8,7 +8,7 @@ import { skipWhereMissing } from '../support/installed.ts';
 import type { Library, LibraryClient, LibraryOptions } from '../support/library.ts';
 import { mqttJs } from '../support/mqtt-js.ts';
 import { Paho } from '../support/paho.ts';
-import { type GodwitServer, startGodwit } from '../support/server.ts';
+import { type GodwitServer, socketBroker } from '../support/server.ts';
 import { allQoS } from '../support/software.ts';
 
 const paho = new Paho();
@@ -21,7 +21,7 @@ for (const library of [paho, mqttJs]) {
     const fixture = new Fixture({ after });
     let server: GodwitServer;
     before(async () => {
-      server = fixture.own(await startGodwit());
+      server = fixture.own(await socketBroker());
       fixture.own(library);
     });
     const open = (options: Partial<LibraryOptions> = {}): Promise<LibraryClient> =>
@@ -200,7 +200,7 @@ for (const library of [paho, mqttJs]) {
     });
 
     test('a packet larger than the server takes', async () => {
-      await using strict = await startGodwit({ limits: { packetBytesMax: 1000 } });
+      await using strict = await socketBroker({ limits: { packetBytesMax: 1000 } });
       await using sender = await library.open(strict.port, { version: 5 });
       const message = { topic: 'x', payload: 'x'.repeat(1000), qos: 0 } as const;
       const sending = sender.send(message).catch(() => {});
@@ -211,7 +211,7 @@ for (const library of [paho, mqttJs]) {
 }
 
 test('a message of 3.1.1 has no properties in 5.0, and the other way', async () => {
-  await using server = await startGodwit();
+  await using server = await socketBroker();
   const topic = freshTopic();
   await using old = await mqttJs.open(server.port, { version: 4, filters: [topic], qos: 1 });
   await using fresh = await mqttJs.open(server.port, { version: 5, filters: [topic], qos: 1 });

@@ -10,7 +10,7 @@ import { skipWhereMissing } from '../support/installed.ts';
 import { type LibraryClient, type LibraryOptions, Refused } from '../support/library.ts';
 import { mqttJs } from '../support/mqtt-js.ts';
 import { Paho } from '../support/paho.ts';
-import { type GodwitServer, startGodwit } from '../support/server.ts';
+import { type GodwitServer, socketBroker } from '../support/server.ts';
 import { allVersions, freshClientId } from '../support/software.ts';
 
 for (const library of [new Paho(), mqttJs]) {
@@ -28,7 +28,7 @@ for (const library of [new Paho(), mqttJs]) {
         authorizePublish: (_: unknown, { topic }: { topic: string }) => topic !== 'forbidden',
         authorizeSubscribe: (_: unknown, { filter }: { filter: string }) => filter !== 'forbidden',
       };
-      server = fixture.own(await startGodwit({ clock, hooks }));
+      server = fixture.own(await socketBroker({ clock, hooks }));
       fixture.own(library);
     });
     const open = (options: Partial<LibraryOptions> = {}): Promise<LibraryClient> =>
@@ -175,7 +175,7 @@ for (const library of [new Paho(), mqttJs]) {
 
     test('a refused connection, in all versions', async () => {
       const answer = { reasonCode: 0x86 } as const;
-      await using strict = await startGodwit({ hooks: { authenticate: () => answer } });
+      await using strict = await socketBroker({ hooks: { authenticate: () => answer } });
       for (const version of allVersions) {
         const reasonCode = version === 5 ? 0x86 : 4;
         await rejects(
@@ -188,7 +188,7 @@ for (const library of [new Paho(), mqttJs]) {
 }
 
 test('reason codes of PUBACK and PUBREC', async () => {
-  await using server = await startGodwit({
+  await using server = await socketBroker({
     hooks: { authorizePublish: (_, { topic }) => topic !== 'forbidden' },
   });
   await using client = await mqttJs.open(server.port, { version: 5 });

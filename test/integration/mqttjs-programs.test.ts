@@ -12,7 +12,7 @@ import { promisify } from 'node:util';
 import { mosquittoMissing, startMosquitto } from '@godwit/testkit/mosquitto';
 import { suiteMs } from '../support/inbox.ts';
 import { skipWhereMissing } from '../support/installed.ts';
-import { type Server, startGodwit } from '../support/server.ts';
+import { type Server, socketBroker } from '../support/server.ts';
 
 const run = promisify(execFile);
 const root = fileURLToPath(new URL('../..', import.meta.url));
@@ -20,7 +20,7 @@ const folder = join(root, 'test', 'integration', 'programs');
 const inPlace = ['--import', join(root, 'test', 'support', 'in-place-of-mqttjs.ts')];
 
 const brokers = [
-  { name: 'godwit', start: () => startGodwit(), missing: false },
+  { name: 'godwit', start: () => socketBroker(), missing: false },
   { name: 'mosquitto', start: startMosquitto, missing: mosquittoMissing },
 ] as const;
 

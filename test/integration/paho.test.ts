@@ -5,7 +5,7 @@ import { exchangeSuite } from '../support/exchange.ts';
 import { suiteMs } from '../support/inbox.ts';
 import { skipWhereMissing } from '../support/installed.ts';
 import { Paho } from '../support/paho.ts';
-import { type Server, startGodwit } from '../support/server.ts';
+import { type Server, socketBroker } from '../support/server.ts';
 import { allVersions } from '../support/software.ts';
 
 const paho = new Paho();
@@ -14,7 +14,7 @@ suite('paho', { skip: skipWhereMissing(paho.missing), timeout: suiteMs }, () => 
   const fixture = new Fixture({ after });
   let server: Server;
   before(async () => {
-    server = fixture.own(await startGodwit());
+    server = fixture.own(await socketBroker());
     fixture.own(paho);
   });
 

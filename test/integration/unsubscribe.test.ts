@@ -7,7 +7,7 @@ import { suiteMs } from '../support/inbox.ts';
 import { skipWhereMissing } from '../support/installed.ts';
 import { mqttJs } from '../support/mqtt-js.ts';
 import { Paho } from '../support/paho.ts';
-import { type Server, startGodwit } from '../support/server.ts';
+import { type Server, socketBroker } from '../support/server.ts';
 import { allVersions, versionNames } from '../support/software.ts';
 
 for (const library of [new Paho(), mqttJs]) {
@@ -15,7 +15,7 @@ for (const library of [new Paho(), mqttJs]) {
     const fixture = new Fixture({ after });
     let server: Server;
     before(async () => {
-      server = fixture.own(await startGodwit());
+      server = fixture.own(await socketBroker());
       fixture.own(library);
     });
 

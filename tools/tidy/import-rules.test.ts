@@ -55,6 +55,17 @@ suite('noDeepImports', () => {
     const tool = importing('tools/x.ts', '../packages/transport/src/tcp.ts');
     equal(noDeepImports(tool, tree).length, 1);
   });
+
+  test("lets only tests outside the sources import another package's fixture", () => {
+    for (const [path, specifier, count] of [
+      ['test/x.ts', '../packages/server/src/testing/y.ts', 0],
+      ['packages/cli/integration/x.ts', '../../server/src/testing/y.ts', 0],
+      ['test/x.ts', '../packages/server/src/y.ts', 1],
+      ['tools/x.ts', '../packages/server/src/testing/y.ts', 1],
+      ['packages/cli/src/x.test.ts', '../../server/src/testing/y.ts', 1],
+    ] as const)
+      equal(noDeepImports(importing(path, specifier), tree).length, count, path);
+  });
 });
 
 suite('browserSafe', () => {

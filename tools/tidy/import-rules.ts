@@ -102,7 +102,10 @@ export function importDirection(file: SourceFile): string[] {
   });
 }
 
-/** A package is imported by name, and only what its manifest exports. */
+/**
+ * A package is imported by name, and only what its manifest exports. Tests outside the packages'
+ * sources may also import a package's fixtures, which are not published.
+ */
 export function noDeepImports(file: SourceFile, tree: Tree): string[] {
   // A kept declaration joins many source files, whose imports do not start from its own folder.
   if (file.path.endsWith('.d.ts')) return [];
@@ -110,6 +113,8 @@ export function noDeepImports(file: SourceFile, tree: Tree): string[] {
     if (specifier.startsWith('.')) {
       const home = /^packages\/[^/]+\//.exec(file.path)?.[0];
       const target = join(dirname(file.path), specifier);
+      const isFixture = /^packages\/[^/]+\/src\/testing\//.test(target);
+      if (isFixture && file.isTest && file.packageName === undefined) return [];
       if (home === undefined ? !target.startsWith('packages/') : target.startsWith(home)) return [];
       return [`${file.path}:${line}: import '${specifier}' by the name of its package`];
     }

@@ -13,7 +13,7 @@ import { SkippingClock } from '../../support/remotes/skipping-clock.ts';
 import { SlowLine } from '../../support/remotes/slow-line.ts';
 import { range } from '../../support/remotes/test-remote.ts';
 import { watchBroker } from '../../support/remotes/watch-broker.ts';
-import { startGodwit } from '../../support/server.ts';
+import { socketBroker } from '../../support/server.ts';
 
 const needsMosquitto = { skip: skipWhereMissing(mosquittoMissing) };
 const trusting = { topics: { trustedUsers: ['site*'] }, hooks: { authenticate: () => true } };
@@ -31,9 +31,8 @@ const message = (topic: string, text: string, retain = false): MessageInit => ({
 async function startCentre(fixture: Fixture, options: BrokerOptions = {}) {
   const engine = await openEngine(fixture.folder);
   const centre = fixture.own(
-    await startGodwit({ ...trusting, engine, readers: { all: { filters: ['#'] } }, ...options }),
+    await socketBroker({ ...trusting, engine, readers: { all: { filters: ['#'] } }, ...options }),
   );
-  await centre.broker.start();
   return { ...centre, ...(await watchBroker(fixture, centre.broker)) };
 }
 
@@ -157,7 +156,7 @@ describe('a site and its centre', { concurrency: true }, () => {
     test(`without ${lack} at the centre, the flow says what to set`, async t => {
       const fixture = new Fixture(t);
       const site = fixture.own(
-        await startFlow(siteOf(fixture.own(await startGodwit(options)).port), 'a'),
+        await startFlow(siteOf(fixture.own(await socketBroker(options)).port), 'a'),
       );
       await site.until(({ state }) => state === 'failed');
       assert.match(site.status().error!, error);

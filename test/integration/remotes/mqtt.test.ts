@@ -25,7 +25,7 @@ import {
   recordOf,
   removeSource,
 } from '../../support/remotes/test-remote.ts';
-import { startGodwit } from '../../support/server.ts';
+import { socketBroker } from '../../support/server.ts';
 
 const skip = skipWhereMissing(mosquittoMissing) || (await certificatesMissing());
 
@@ -149,7 +149,7 @@ for (const version of ['5', '3.1.1'] as const) {
 }
 
 test('client identifiers differ between brokers, and a takeover is named', async () => {
-  await using server = await startGodwit();
+  await using server = await socketBroker();
   const address = { url: `mqtt://127.0.0.1:${server.port}` };
   const lost = Promise.withResolvers<Error>();
   await using first = await openTarget(address, 'up', { onLost: lost.resolve });

@@ -5,7 +5,7 @@ import { withHabits } from '@godwit/testkit/habits';
 import type { ByteStream } from '@godwit/transport';
 import { listenTcp, listenTls } from '@godwit/transport/node';
 import type { GodwitServer } from '../server.ts';
-import { patientBroker } from '../server.ts';
+import { socketBroker } from '../server.ts';
 import { startOwned } from '../start-owned.ts';
 
 /** @param tls without it, the stand-in takes plain TCP */
@@ -14,7 +14,7 @@ export function startAwsIot(
   tls?: Parameters<typeof listenTls>[0]['tls'],
 ): Promise<GodwitServer> {
   return startOwned(async fixture => {
-    const broker = fixture.own(patientBroker(awsIotBrokerOptions));
+    const { broker } = fixture.own(await socketBroker(awsIotBrokerOptions));
     const accept = (stream: ByteStream): void =>
       broker.accept(withHabits(stream, systemClock, awsIotHabits(options)));
     const place = { host: '127.0.0.1', port: 0 };

@@ -7,7 +7,7 @@ import { systemClock } from '@godwit/runtime';
 import { closingOn, type Habit, withHabits } from '@godwit/testkit/habits';
 import { listenTcp } from '@godwit/transport/node';
 import type { GodwitServer } from '../server.ts';
-import { patientBroker } from '../server.ts';
+import { socketBroker } from '../server.ts';
 import { startOwned } from '../start-owned.ts';
 
 const payloadBytesMax = 256 * 1024;
@@ -43,7 +43,7 @@ export function startAzureIotHub(device: string): Promise<GodwitServer> {
     );
   };
   return startOwned(async fixture => {
-    const broker = fixture.own(patientBroker());
+    const { broker } = fixture.own(await socketBroker());
     const { port } = fixture.own(
       await listenTcp({ host: '127.0.0.1', port: 0 }, stream =>
         broker.accept(

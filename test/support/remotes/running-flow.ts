@@ -12,7 +12,7 @@ import {
 import { type Clock, systemClock } from '@godwit/runtime';
 import { openEngine } from '@godwit/storage-local';
 import { eventually } from '@godwit/testkit';
-import { patientBroker } from '../server.ts';
+import { socketBroker } from '../server.ts';
 import { startOwned } from '../start-owned.ts';
 import { type Address, keyCount } from './test-remote.ts';
 
@@ -44,8 +44,7 @@ export function startFlow(
       flows: [{ name: 'f', from: 'site/#', to: `r:${place}`, ...more }],
     };
     const engine = await openEngine(fixture.folder);
-    const broker = fixture.own(patientBroker({ engine, readers: readersOf(settings) }));
-    await broker.start();
+    const { broker } = fixture.own(await socketBroker({ engine, readers: readersOf(settings) }));
     const flows = fixture.own(
       await Flows.open({
         broker,

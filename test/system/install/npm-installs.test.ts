@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { after, before, suite, test } from 'node:test';
 import { isLongRun } from '@godwit/testkit';
 import { Fixture } from '@godwit/testkit/fixture';
-import { startGodwit } from '../../support/server.ts';
+import { socketBroker } from '../../support/server.ts';
 import { checkMainJob } from './main-job.ts';
 import { oldNode } from './npm-packages.ts';
 import { listening, root, Shell } from './shell.ts';
@@ -43,7 +43,7 @@ suite('installed by npm', { concurrency: 2 }, () => {
     await shell.run('npm', 'install', `git+file://${repository.folder}`);
     equal(readdirSync(join(shell.folder, 'node_modules/.bin')).join(), 'godwit');
     await checkMainJob(shell, command);
-    await using server = await startGodwit();
+    await using server = await socketBroker();
     shell.write(
       'client.js',
       `import { connect } from '@godwit/client';
@@ -66,7 +66,7 @@ suite('installed by npm', { concurrency: 2 }, () => {
     ok(megabytes < 235);
     shell.write('hello.ts', readmeProgram);
     equal(await shell.run('npm', '--silent', 'run', 'node', 'hello.ts'), 'Hello, Godwit');
-    await using server = await startGodwit();
+    await using server = await socketBroker();
     const commands = globSync('examples/*.ts', { cwd: root }).map(example => {
       const printed = /^ \* {5}([^[\n]+)/m.exec(readFileSync(join(root, example), 'utf8'));
       ok(printed, `${example} does not say how to run it`);

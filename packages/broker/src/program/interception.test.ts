@@ -2,6 +2,7 @@ import { deepEqual, equal, match, rejects, throws } from 'node:assert/strict';
 import { test } from 'node:test';
 import { PacketType } from '@godwit/protocol';
 import { until } from '@godwit/testkit';
+import { Fixture } from '@godwit/testkit/fixture';
 import type { Interceptor } from '../hooks/hooks.ts';
 import { newContext } from '../new-context.ts';
 import { HandEngine } from '../testing/hand-engine.ts';
@@ -42,7 +43,9 @@ for (const [way, send] of Object.entries(ways)) {
   test(`with ${way}, only the changed message is delivered, retained and stored`, async t => {
     const engine = new HandEngine(true);
     const hooks = { interceptPublish: { 'a/+': shout } };
-    const world = await socketBroker(t, { engine, hooks, topics: { delayMaxSeconds: 1 } });
+    const world = new Fixture(t).own(
+      await socketBroker({ engine, hooks, topics: { delayMaxSeconds: 1 } }),
+    );
     const { broker } = world;
     const away = await world.connected(persistent);
     await subscribe(away, 'a/#');
@@ -59,7 +62,7 @@ for (const [way, send] of Object.entries(ways)) {
     await reading;
     deepEqual(texts, ['good!']);
 
-    const next = await socketBroker(t, { engine: engine.crash() });
+    const next = new Fixture(t).own(await socketBroker({ engine: engine.crash() }));
     next.broker.publish('a/b', 'last', { qos: 1 });
     const back = await next.connected(persistent);
     for (const text of ['good!', 'last'])
@@ -78,9 +81,11 @@ test('a refusal carries its reason, and a failed hook lets the client resend', a
     if (calls === 1) throw new Error('not yet');
     return { reasonCode: 0x99, reasonString: `${client?.clientId} ${clientId}` };
   };
-  const { connected } = await socketBroker(t, {
-    hooks: { interceptPublish, onProtocolError() {} },
-  });
+  const { connected } = new Fixture(t).own(
+    await socketBroker({
+      hooks: { interceptPublish, onProtocolError() {} },
+    }),
+  );
   const first = await connected(persistent);
   first.send(publishOf('$own/a', 'x', { qos: 2 }));
   await first.expect({ type: PacketType.disconnect, reasonCode: 0x83 });
@@ -122,7 +127,9 @@ test('the hook may publish, subscribe and end the session of its client', async 
     broker.endSession(client!.clientId);
     return message;
   };
-  const { broker, connected } = await socketBroker(t, { hooks: { interceptPublish: { a: hook } } });
+  const { broker, connected } = new Fixture(t).own(
+    await socketBroker({ hooks: { interceptPublish: { a: hook } } }),
+  );
   const client = await connected();
   client.send(publishOf('a', 'x', kept));
   await client.expect({ type: PacketType.disconnect, reasonCode: 0x98 });

@@ -3,6 +3,7 @@ import { test } from 'node:test';
 import { encodePacket, PacketType } from '@godwit/protocol';
 import { systemClock } from '@godwit/runtime';
 import { until } from '@godwit/testkit';
+import { Fixture } from '@godwit/testkit/fixture';
 import type { BrokerMessage } from '../hooks/hooks.ts';
 import { HandEngine } from '../testing/hand-engine.ts';
 import { MeshWorld } from '../testing/mesh-world.ts';
@@ -23,7 +24,9 @@ async function rest(
 
 for (const qos of [0, 1, 2] as const) {
   test(`a QoS ${qos} burst arrives once and in order, although two filters match`, async t => {
-    const { broker, connected } = await socketBroker(t, { engine: new HandEngine(true) });
+    const { broker, connected } = new Fixture(t).own(
+      await socketBroker({ engine: new HandEngine(true) }),
+    );
     const got: BrokerMessage[] = [];
     const reading = broker.subscribe(['a/#', 'a/+']).each(message => got.push(message));
     const numbers = Array.from({ length: 500 }, (_, at) => at + 1);
@@ -50,11 +53,13 @@ for (const [queueFullPolicy, texts, dropped, reasonCode] of [
 ] as const) {
   test(`a slow reader is bounded by the policy ${queueFullPolicy}`, async t => {
     const alarms: string[] = [];
-    const { broker, connected } = await socketBroker(t, {
-      queueFullPolicy,
-      limits: { queueMessagesMax: 2 },
-      hooks: { onQueueAlarm: ({ clientId, level }) => alarms.push(`${clientId} ${level}`) },
-    });
+    const { broker, connected } = new Fixture(t).own(
+      await socketBroker({
+        queueFullPolicy,
+        limits: { queueMessagesMax: 2 },
+        hooks: { onQueueAlarm: ({ clientId, level }) => alarms.push(`${clientId} ${level}`) },
+      }),
+    );
     const subscription = broker.subscribe('a');
     const client = await connected();
     for (const text of '123') {
@@ -106,7 +111,7 @@ test('the options decide about retained messages and QoS', async () => {
 });
 
 test('more retained messages than the queue holds all arrive, with turns for others', async t => {
-  const { broker } = await socketBroker(t);
+  const { broker } = new Fixture(t).own(await socketBroker());
   for (let at = 0; at < 1000; at += 1) broker.publish(`a/${at}`, 'x', { retain: true });
   for (const options of [{ queueMessagesMax: 4 }, { queueBytesMax: 50 }]) {
     const topics = new Set<string>();
@@ -135,10 +140,12 @@ test('a message expires in the queue', async () => {
 test('each reports an error and goes on, until the storage fails', async t => {
   const seen: unknown[] = [];
   const engine = new HandEngine(true);
-  const { broker } = await socketBroker(t, {
-    engine,
-    hooks: { onProtocolError: (_, code) => seen.push(code) },
-  });
+  const { broker } = new Fixture(t).own(
+    await socketBroker({
+      engine,
+      hooks: { onProtocolError: (_, code) => seen.push(code) },
+    }),
+  );
   const reading = broker.subscribe('a').each(async message => seen.push(message.json()));
   for (const text of ['{', '7']) broker.publish('a', text);
   engine.fail();
