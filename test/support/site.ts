@@ -1,12 +1,12 @@
 /** A server in a temporary folder, with MQTT.js clients and the `godwit` command, for one test. */
 
 import assert from 'node:assert/strict';
-import { type Config, defaultConfig, readConfig, Server } from '@godwit/server';
+import { type Config, readConfig, Server } from '@godwit/server';
 import { type RunningServer, startServer } from '@godwit/server/threads';
 import { launcher } from '@godwit/testkit/command';
-import { Fixture } from '@godwit/testkit/fixture';
 import { Program } from '@godwit/testkit/program';
 import mqtt, { type IClientOptions, type MqttClient } from 'mqtt';
+import { ServerSite } from '../../packages/server/src/testing/server-site.ts';
 import { Inbox } from './inbox.ts';
 
 export type Json = ReturnType<typeof JSON.parse>;
@@ -21,7 +21,7 @@ export function godwit(args: readonly string[], input = '', env = {}): Promise<s
 /** On a busy machine, the overload guard would turn a test's clients away. */
 const noOverloadGuard = 'limits.loopDelayMaxMs=0';
 
-export class Site extends Fixture {
+export class Site extends ServerSite {
   log = '';
   readonly #lines = new Inbox<string>();
   #running: RunningServer | undefined;
@@ -49,27 +49,24 @@ export class Site extends Fixture {
 
   /** Stops the previous server, and starts one from `file` and the settings in `set`. */
   startWith(file: string, set = ['admin.port=0', noOverloadGuard]): Promise<RunningServer> {
-    return this.#replace(async stream => startServer(await readConfig({ file, set }), stream));
+    const stream = { write: (line: string) => this.onLine(line) };
+    return this.#replace(async () => startServer(await readConfig({ file, set }), stream));
   }
 
   /** Stops the previous server, and starts one without threads from the defaults and `changes`. */
-  serveConfig(changes: Partial<Config>): Promise<Server> {
-    const listeners = [{ ...defaultConfig.listeners[0], port: 0 }];
-    const limits = { ...defaultConfig.limits, loopDelayMaxMs: 0, ...changes.limits };
-    return this.#replace(stream =>
-      Server.start({ ...defaultConfig, listeners, ...changes, limits }, stream),
-    );
+  override serveConfig(changes?: Partial<Config>): Promise<Server> {
+    return this.#replace(() => super.serveConfig(changes));
   }
 
-  async #replace<T extends RunningServer>(
-    start: (stream: { write(line: string): void }) => Promise<T>,
-  ): Promise<T> {
+  protected override onLine(line: string): void {
+    super.onLine(line);
+    this.log += line;
+    this.#lines.push(line);
+  }
+
+  async #replace<T extends RunningServer>(start: () => Promise<T>): Promise<T> {
     await this.stop();
-    const write = (line: string): void => {
-      this.log += line;
-      this.#lines.push(line);
-    };
-    const running = await start({ write });
+    const running = await start();
     this.#running = running;
     this.defer(() => this.stop());
     await running.log.open();

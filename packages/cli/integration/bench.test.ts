@@ -7,19 +7,19 @@ import { after, before, suite, test } from 'node:test';
 import type { Report } from '@godwit/bench';
 import type { Server } from '@godwit/server';
 import { until } from '@godwit/testkit';
-import { Fixture } from '@godwit/testkit/fixture';
 import type { Outcome } from '@godwit/testkit/program';
-import { godwit, startServer } from './harness.ts';
+import { godwit, portOf, ServerSite } from './harness.ts';
 
 const short = ['-d', '0.3', '--warmup', '0.1'];
 
 suite('godwit bench', { timeout: 900_000 }, () => {
   let server: Server;
   let port = '';
-  const shared = new Fixture({ after });
+  const shared = new ServerSite({ after });
   const { folder } = shared;
   before(async () => {
-    [server, port] = await startServer(shared);
+    server = await shared.serveConfig();
+    port = portOf(server);
   });
 
   const bench = (...args: readonly string[]): Promise<Outcome> =>

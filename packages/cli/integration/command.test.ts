@@ -8,14 +8,14 @@ import { after, before, suite, test } from 'node:test';
 import { defaultConfig } from '@godwit/server';
 import { Fixture } from '@godwit/testkit/fixture';
 import { Program } from '@godwit/testkit/program';
-import { godwit, launcher, startServer } from './harness.ts';
+import { godwit, launcher, portOf, ServerSite } from './harness.ts';
 
 suite('godwit pub and sub', () => {
   let port = '';
-  const shared = new Fixture({ after });
+  const shared = new ServerSite({ after });
   const { folder } = shared;
   before(async () => {
-    [, port] = await startServer(shared);
+    port = portOf(await shared.serveConfig());
   });
 
   const pub = (...args: readonly string[]): Program => godwit('pub', '-p', port, ...args);
@@ -130,10 +130,12 @@ suite('exit codes', () => {
   };
 
   test('what the server refuses ends with its reason code', async t => {
-    const fixture = new Fixture(t);
-    const [, port] = await startServer(fixture, {
-      limits: { ...defaultConfig.limits, topicLevelsMax: 2, retainedMessagesMax: 0 },
-    });
+    const fixture = new ServerSite(t);
+    const port = portOf(
+      await fixture.serveConfig({
+        limits: { ...defaultConfig.limits, topicLevelsMax: 2, retainedMessagesMax: 0 },
+      }),
+    );
     deepEqual(await outcomeOf(godwit('pub', '-p', port, '-t', 'a/b/c', '-m', '', '-q', '1')), [
       0x90,
       'godwit pub: the server disconnected: 0x90, topic name invalid\n',
@@ -199,8 +201,8 @@ suite('godwit serve', () => {
   });
 
   test('says that its port is taken', async t => {
-    const fixture = new Fixture(t);
-    const [, port] = await startServer(fixture);
+    const fixture = new ServerSite(t);
+    const port = portOf(await fixture.serveConfig());
     const { code, stderr } = await godwit('serve', '--port', port).outcome;
     const message = `cannot listen on 127.0.0.1, port ${port}: another program listens there; stop it (often mosquitto or the godwit service), or choose another port`;
     deepEqual([code, stderr], [1, `godwit serve: ${message}\n`]);

@@ -9,12 +9,12 @@ import { systemClock } from '@godwit/runtime';
 import { defaultConfig, type Server } from '@godwit/server';
 import { Fixture } from '@godwit/testkit/fixture';
 import type { Outcome } from '@godwit/testkit/program';
-import { godwit, startServer } from './harness.ts';
+import { godwit, portOf, ServerSite } from './harness.ts';
 
 suite('godwit ctl', { timeout: 900_000 }, () => {
   let server: Server;
   let port = '';
-  const shared = new Fixture({ after });
+  const shared = new ServerSite({ after });
   const { folder } = shared;
   let tokenFile = '';
   before(async () => {
@@ -24,7 +24,8 @@ suite('godwit ctl', { timeout: 900_000 }, () => {
     const passwordHash = await argon2Hash('open', { memoryKiB: 8, passes: 1 });
     const users = [{ name: 'anna', passwordHash, scopes: ['read', 'write'] as const }];
     const admin = { ...defaultConfig.admin, port: 0, tokens, users };
-    [server, port] = await startServer(shared, { admin });
+    server = await shared.serveConfig({ admin });
+    port = portOf(server);
   });
 
   const ctl = (...args: readonly string[]): Promise<Outcome> => {

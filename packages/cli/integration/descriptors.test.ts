@@ -4,15 +4,14 @@ import { execFile } from 'node:child_process';
 import { test } from 'node:test';
 import { promisify } from 'node:util';
 import { defaultConfig } from '@godwit/server';
-import { Fixture } from '@godwit/testkit/fixture';
-import { godwit, launcher, startServer } from './harness.ts';
+import { godwit, launcher, ServerSite } from './harness.ts';
 
 const skip = process.platform === 'linux' ? false : 'there is no /proc';
 
 test('store import reads an inherited descriptor on a large machine', { skip }, async t => {
-  const fixture = new Fixture(t);
+  const fixture = new ServerSite(t);
   const storage = { ...defaultConfig.storage, dataDir: fixture.path('data') };
-  const [server] = await startServer(fixture, { storage });
+  const server = await fixture.serveConfig({ storage });
   server.broker.publish('hall/light', 'ON', { qos: 1, retain: true });
   await server.close();
   await godwit('store', 'export', storage.dataDir, '--out', fixture.path('export')).outcome;

@@ -5,9 +5,8 @@ import { mkdir, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { after, before, suite, test } from 'node:test';
 import { loadConfig } from '@godwit/server';
-import { Fixture } from '@godwit/testkit/fixture';
 import { type Outcome, Program } from '@godwit/testkit/program';
-import { godwit, lacks, startServer } from './harness.ts';
+import { godwit, lacks, portOf, ServerSite } from './harness.ts';
 
 /** As Debian's package has it, which includes what people add. */
 const debian = (folder: string): string => `pid_file /run/mosquitto/mosquitto.pid
@@ -26,7 +25,7 @@ protocol websockets
 `;
 
 suite('a house', { skip: lacks('mosquitto_passwd'), timeout: 900_000 }, () => {
-  const shared = new Fixture({ after });
+  const shared = new ServerSite({ after });
   const { folder } = shared;
   let port = '';
   const as = (user: string, password: string): string[] => [
@@ -58,7 +57,7 @@ suite('a house', { skip: lacks('mosquitto_passwd'), timeout: 900_000 }, () => {
       ],
     );
     const listeners = loaded.listeners.map(listener => ({ ...listener, port: 0 }));
-    [, port] = await startServer(shared, { ...loaded, listeners });
+    port = portOf(await shared.serveConfig({ ...loaded, listeners }));
   });
 
   test('devices are found whenever Home Assistant comes', async () => {

@@ -7,10 +7,10 @@ import { hostname } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { loadConfig } from '@godwit/server';
-import { Fixture } from '@godwit/testkit/fixture';
+import type { Fixture } from '@godwit/testkit/fixture';
 import { startMosquitto } from '@godwit/testkit/mosquitto';
 import { Program } from '@godwit/testkit/program';
-import { godwit, lacks, startServer } from './harness.ts';
+import { godwit, lacks, portOf, ServerSite } from './harness.ts';
 
 const state = `$SYS/broker/connection/${hostname()}.cloud/state`;
 
@@ -40,7 +40,7 @@ function watch(fixture: Fixture, port: number | string): Side {
   };
 }
 
-async function migrated(fixture: Fixture, settings: string[]): Promise<string> {
+async function migrated(fixture: ServerSite, settings: string[]): Promise<string> {
   const { folder } = fixture;
   const [conf, file, data] = ['mosquitto.conf', 'godwit.toml', 'data'].map(name =>
     join(folder, name),
@@ -59,7 +59,7 @@ async function migrated(fixture: Fixture, settings: string[]): Promise<string> {
   doesNotMatch(stdout + (await readFile(file, 'utf8')), /s3cret|Without equivalent/);
   equal((await stat(join(folder, 'cloud.password'))).mode & 0o777, 0o600);
   const { storage, remotes, flows } = await loadConfig({ file });
-  const [, port] = await startServer(fixture, { storage, remotes, flows });
+  const port = portOf(await fixture.serveConfig({ storage, remotes, flows }));
   return port;
 }
 
@@ -74,7 +74,7 @@ for (const start of [original, migrated]) {
     skip: lacks('mosquitto'),
     timeout: 900_000,
   }, async t => {
-    const fixture = new Fixture(t);
+    const fixture = new ServerSite(t);
     const cloud = fixture.own(await startMosquitto());
     const port = await start(fixture, [
       ...[

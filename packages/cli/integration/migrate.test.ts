@@ -10,11 +10,10 @@ import { systemClock } from '@godwit/runtime';
 import { loadConfig } from '@godwit/server';
 import { migrateMosquitto } from '@godwit/server/data';
 import { onRealTime, RawClient, SeededRandom } from '@godwit/testkit';
-import { Fixture } from '@godwit/testkit/fixture';
 import { type Mosquitto, startMosquitto } from '@godwit/testkit/mosquitto';
 import { type Outcome, Program } from '@godwit/testkit/program';
 import { connectTcp } from '@godwit/transport/node';
-import { godwit, lacks, startServer } from './harness.ts';
+import { godwit, lacks, portOf, ServerSite } from './harness.ts';
 
 const { publish, puback, pubrec, pubrel, pubcomp } = PacketType;
 const forEver = 0xffffffff;
@@ -34,7 +33,7 @@ async function raw(port: string, clientId: string, isNew = false): Promise<RawCl
 }
 
 suite('godwit migrate mosquitto', { skip: lacks('mosquitto') }, () => {
-  const shared = new Fixture({ after });
+  const shared = new ServerSite({ after });
   const { folder } = shared;
   let port = '';
   let mosquitto: Mosquitto;
@@ -163,7 +162,7 @@ suite('godwit migrate mosquitto', { skip: lacks('mosquitto') }, () => {
     match(again.stderr, /godwit.toml is there already/);
     equal(loaded.storage.dataDir, join(folder, 'data'));
     const listeners = [{ ...loaded.listeners[0], port: 0 }];
-    [, port] = await startServer(shared, { ...loaded, listeners, log: silent });
+    port = portOf(await shared.serveConfig({ ...loaded, listeners, log: silent }));
   });
 
   test('users have their passwords and rules', async () => {

@@ -4,13 +4,13 @@ import { deepEqual, equal } from 'node:assert/strict';
 import { after, before, suite, test } from 'node:test';
 import { Fixture } from '@godwit/testkit/fixture';
 import { Program } from '@godwit/testkit/program';
-import { godwit, lacks, startServer } from './harness.ts';
+import { godwit, lacks, portOf, ServerSite } from './harness.ts';
 
 suite('with Mosquitto', { skip: lacks('mosquitto_sub') }, () => {
-  const shared = new Fixture({ after });
+  const shared = new ServerSite({ after });
   let port = '';
   before(async () => {
-    [, port] = await startServer(shared);
+    port = portOf(await shared.serveConfig());
   });
 
   const publisher = (...args: readonly string[]): Program =>

@@ -2,12 +2,12 @@
 import { equal, match } from 'node:assert/strict';
 import { test } from 'node:test';
 import { defaultConfig } from '@godwit/server';
-import { Fixture } from '@godwit/testkit/fixture';
-import { godwit, startServer } from './harness.ts';
+import { godwit, portOf, ServerSite } from './harness.ts';
 
 test('sub subscribes again, and pub -l sends the line that it read meanwhile', async t => {
-  const fixture = new Fixture(t);
-  const [first, port] = await startServer(fixture);
+  const fixture = new ServerSite(t);
+  const first = await fixture.serveConfig();
+  const port = portOf(first);
   const args = ['-h', '127.0.0.1', '-p', port, '-t', 'reading', '-q', '1', '-d'];
   const sub = fixture.own(godwit('sub', ...args, '-C', '1'));
   const pub = fixture.own(godwit('pub', ...args, '-l', '-r', '-V', '311'));
@@ -16,7 +16,7 @@ test('sub subscribes again, and pub -l sends the line that it read meanwhile', a
   await pub.says(/reconnecting/);
   pub.input('during the outage\n');
   const listeners = [{ ...defaultConfig.listeners[0], port: Number(port) }];
-  await startServer(fixture, { listeners });
+  await fixture.serveConfig({ listeners });
   equal((await pub.outcome).code, 0);
   const { code, stdout, stderr } = await sub.outcome;
   equal(code, 0);
@@ -25,8 +25,9 @@ test('sub subscribes again, and pub -l sends the line that it read meanwhile', a
 });
 
 test('sub ends when another client takes its session over', async t => {
-  const fixture = new Fixture(t);
-  const [server, port] = await startServer(fixture);
+  const fixture = new ServerSite(t);
+  const server = await fixture.serveConfig();
+  const port = portOf(server);
   const sub = fixture.own(
     godwit('sub', '-h', '127.0.0.1', '-p', port, '-t', 'a', '-i', 'script', '-d'),
   );

@@ -14,7 +14,7 @@ import { sourceLauncher } from '@godwit/testkit/command';
 import { Fixture } from '@godwit/testkit/fixture';
 import { freePort } from '@godwit/testkit/free-port';
 import { Program } from '@godwit/testkit/program';
-import { godwit, lacks, launcher, startServer } from './harness.ts';
+import { godwit, lacks, launcher, portOf, ServerSite } from './harness.ts';
 
 const unit = fileURLToPath(new URL('../../../distribution/godwit.service', import.meta.url));
 
@@ -203,8 +203,8 @@ test('a server gives Node options, unless its owner has', { skip: noProc }, asyn
 
 suite('godwit probe', () => {
   test('0 when the server lets us in, 1 and why when it does not', async t => {
-    const fixture = new Fixture(t);
-    const [, port] = await startServer(fixture);
+    const fixture = new ServerSite(t);
+    const port = portOf(await fixture.serveConfig());
     const url = `mqtt://127.0.0.1:${port}`;
     match((await godwit('probe', url).outcome).stdout, /^mqtt:\S+ let us in in \d+ ms\n$/);
     equal((await godwit('probe', '-h', '127.0.0.1', '-p', port).outcome).code, 0);
@@ -219,9 +219,9 @@ suite('godwit probe', () => {
   });
 
   test('to be refused is 1, or 0 with --refused-ok', async t => {
-    const fixture = new Fixture(t);
+    const fixture = new ServerSite(t);
     const auth = { ...defaultConfig.auth, allowAnonymous: 'never' } as const;
-    const [, port] = await startServer(fixture, { auth });
+    const port = portOf(await fixture.serveConfig({ auth }));
     const url = `mqtt://127.0.0.1:${port}`;
     const { code, stderr } = await godwit('probe', url).outcome;
     equal(code, 1);
@@ -232,10 +232,12 @@ suite('godwit probe', () => {
   });
 
   test('a server that says nothing is given up', async t => {
-    const fixture = new Fixture(t);
-    const [, port] = await startServer(fixture, {
-      listeners: [{ ...defaultConfig.listeners[0], port: 0, proxyProtocol: ['127.0.0.1'] }],
-    });
+    const fixture = new ServerSite(t);
+    const port = portOf(
+      await fixture.serveConfig({
+        listeners: [{ ...defaultConfig.listeners[0], port: 0, proxyProtocol: ['127.0.0.1'] }],
+      }),
+    );
     const args = ['--timeout', '0.2', '--refused-ok'];
     equal((await godwit('probe', `mqtt://127.0.0.1:${port}`, ...args).outcome).code, 1);
   });

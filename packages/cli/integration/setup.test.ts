@@ -7,7 +7,7 @@ import { Fixture } from '@godwit/testkit/fixture';
 import { freePort } from '@godwit/testkit/free-port';
 import { Program } from '@godwit/testkit/program';
 import { portWarning } from '../src/setup/ports.ts';
-import { godwit, launcher, startServer } from './harness.ts';
+import { godwit, launcher, portOf, ServerSite } from './harness.ts';
 
 const setup = 'setup --no-service --reach local --no-user --tls own'.split(' ');
 
@@ -33,8 +33,8 @@ for (const [signal, exitCode] of Object.entries({ SIGINT: 130, SIGTERM: 143 })) 
 }
 
 test('setup succeeds, and warns only of the port that another program has', async t => {
-  const site = new Fixture(t);
-  const [, taken] = await startServer(site);
+  const site = new ServerSite(t);
+  const taken = portOf(await site.serveConfig());
   const ports = ['--port', `${await freePort()}`, '--plain', taken];
   const output = await site.own(godwit(...setup, '--dir', site.folder, ...ports)).finish();
   deepEqual(output.match(/Warning: [^;]*/g), [`Warning: port ${taken} is in use`]);

@@ -7,10 +7,10 @@ import { after, before, suite, test } from 'node:test';
 import { defaultConfig } from '@godwit/server';
 import { Fixture } from '@godwit/testkit/fixture';
 import type { Outcome } from '@godwit/testkit/program';
-import { godwit, startServer } from './harness.ts';
+import { godwit, portOf, ServerSite } from './harness.ts';
 
 suite('godwit store', () => {
-  const shared = new Fixture({ after });
+  const shared = new ServerSite({ after });
   const { folder } = shared;
   let data = '';
   const store = (...args: readonly string[]): Promise<Outcome> => godwit('store', ...args).outcome;
@@ -18,7 +18,8 @@ suite('godwit store', () => {
   before(async () => {
     data = join(folder, 'data');
     const storage = { ...defaultConfig.storage, dataDir: data };
-    const [server, port] = await startServer(shared, { storage });
+    const server = await shared.serveConfig({ storage });
+    const port = portOf(server);
     const session = ['-p', port, '-c', '-x', '600', '-q', '2', '-t', 'a/#', '-E'];
     equal((await godwit('sub', '-i', 'anna', ...session).outcome).code, 0);
     equal((await godwit('sub', '-i', 'bert', ...session).outcome).code, 0);
@@ -47,7 +48,7 @@ suite('godwit store', () => {
   });
 
   test('export, import and export again give the same lines, and a server serves them', async t => {
-    const fixture = new Fixture(t);
+    const fixture = new ServerSite(t);
     const first = join(folder, 'first.ndjson');
     const copy = join(folder, 'copy');
     deepEqual(await store('export', data, '--out', first), { code: 0, stdout: '', stderr: '' });
@@ -56,9 +57,10 @@ suite('godwit store', () => {
     const said = 'godwit store: took 10 records\n';
     deepEqual(await store('import', copy, first), { code: 0, stdout: '', stderr: said });
     equal((await store('export', copy)).stdout, lines);
-    const [server, port] = await startServer(fixture, {
+    const server = await fixture.serveConfig({
       storage: { ...defaultConfig.storage, dataDir: copy },
     });
+    const port = portOf(server);
     const session = ['-p', port, '-i', 'anna', '-c', '-x', '600', '-q', '2', '-t', 'a/#'];
     const { stdout } = await godwit('sub', ...session, '-C', '3', '-F', '%t %q %C').outcome;
     equal(stdout, 'a/1 2 x\na/2 2 x\na/ü 2 x\n');

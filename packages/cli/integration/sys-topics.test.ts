@@ -2,10 +2,9 @@
 
 import { deepEqual, match } from 'node:assert/strict';
 import { test } from 'node:test';
-import { Fixture } from '@godwit/testkit/fixture';
 import { mosquittoMissing, startMosquitto } from '@godwit/testkit/mosquitto';
 import { Program } from '@godwit/testkit/program';
-import { lacks, startServer } from './harness.ts';
+import { lacks, portOf, ServerSite } from './harness.ts';
 
 const read = async (port: string, count: number): Promise<string> => {
   const args = ['-h', '127.0.0.1', '-p', port, '-t', '$SYS/broker/#', '-v'];
@@ -19,8 +18,9 @@ const namesOf = (text: string): string[] =>
 const skip = lacks('mosquitto_sub') || mosquittoMissing;
 
 test('mosquitto_sub reads $SYS, and finds what it knows', { skip }, async t => {
-  const fixture = new Fixture(t);
-  const [server, port] = await startServer(fixture, { sys: { intervalSeconds: 1 } });
+  const fixture = new ServerSite(t);
+  const server = await fixture.serveConfig({ sys: { intervalSeconds: 1 } });
+  const port = portOf(server);
   const mosquitto = fixture.own(await startMosquitto({ settings: ['sys_interval 1'] }));
   const [ours, theirs] = await Promise.all([read(port, 54), read(`${mosquitto.port}`, 52)]);
   match(ours, /^\$SYS\/broker\/version godwit version \d/m);

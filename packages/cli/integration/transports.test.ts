@@ -6,12 +6,12 @@ import { after, before, suite, test } from 'node:test';
 import type { Server } from '@godwit/server';
 import { Fixture } from '@godwit/testkit/fixture';
 import { certificatesMissing, testCertificates } from '@godwit/transport/test-certificates';
-import { godwit, startServer } from './harness.ts';
+import { godwit, ServerSite } from './harness.ts';
 
 const host = '127.0.0.1';
 
 suite('godwit over', { skip: await certificatesMissing(), timeout: 900_000 }, () => {
-  const shared = new Fixture({ after });
+  const shared = new ServerSite({ after });
   const { folder } = shared;
   let server: Server;
 
@@ -25,7 +25,7 @@ suite('godwit over', { skip: await certificatesMissing(), timeout: 900_000 }, ()
     await writeFile(file('device.key'), device.key);
     const common = { host, port: 0, backlog: 16 };
     const tls = { cert: file('server.crt'), key: file('server.key') };
-    [server] = await startServer(shared, {
+    server = await shared.serveConfig({
       listeners: [
         { ...common, type: 'mqtts', ...tls, ca: file('ca.crt'), requireClientCert: true },
         { ...common, type: 'ws' },

@@ -3,15 +3,14 @@ import { match } from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
 import { test } from 'node:test';
 import { defaultConfig } from '@godwit/server';
-import { Fixture } from '@godwit/testkit/fixture';
-import { launcher, startServer } from './harness.ts';
+import { launcher, ServerSite } from './harness.ts';
 
 const user = '--map-user=54321';
 const skip = spawnSync('unshare', [user, 'true']).status !== 0 && 'needs namespaces';
 
 test('only the commands that need a home folder fail, and they say why', { skip }, async t => {
-  const fixture = new Fixture(t);
-  const [server] = await startServer(fixture, { admin: { ...defaultConfig.admin, port: 0 } });
+  const fixture = new ServerSite(t);
+  const server = await fixture.serveConfig({ admin: { ...defaultConfig.admin, port: 0 } });
   const env = { HOME: undefined, XDG_CONFIG_HOME: undefined };
   for (const [command, expected] of [
     [`ctl status --json --url ${server.adminUrl}`, /"version"/],

@@ -46,7 +46,7 @@ test('a draining server redirects, is not ready, and admits clients after undrai
   const connect = async (version?: 4) =>
     (await site.dial(server, version)).connect({ clientId: 'new' });
   const ready = async (): Promise<string> => (await fetch(`${server.adminUrl}/readyz`)).text();
-  const client = await site.connectTo(server, { clientId: 'old' });
+  const client = await site.connectRaw(server, { clientId: 'old' });
   for (const body of [{ rate: 0 }, { percent: 101 }, { serverReference: 'a\0' }]) {
     const [status, { detail }] = await callApi(server, 'PUT', '/drain', body);
     equal(status, 400);

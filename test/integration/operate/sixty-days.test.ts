@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { mkdirSync, readdirSync, renameSync, rmSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { readConfig, Server } from '@godwit/server';
+import { readConfig, type Server } from '@godwit/server';
 import { restoreStore } from '@godwit/server/data';
 import { eventually, until, VirtualClock } from '@godwit/testkit';
 import { type Json, Site } from '../../support/site.ts';
@@ -112,9 +112,9 @@ class House extends Site {
   async #serve(storage: string): Promise<Server> {
     const file = this.write('godwit.toml', `[[listeners]]\nport = 0\n[storage]\n${storage}`);
     const config = await readConfig({ file, set: ['admin.port=0', 'limits.loopDelayMaxMs=0'] });
-    const server = await Server.start(config, { write: line => (this.log += line) }, this.clock);
+    const server = await this.startServer(config, this.clock);
     await server.log.open();
-    return this.own(server);
+    return server;
   }
 }
 

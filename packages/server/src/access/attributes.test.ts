@@ -43,7 +43,7 @@ function connect(site: ServerSite, server: Server, username: string): Promise<Ra
     ['tier', 'gold'],
   ] as const;
   const properties = { sessionExpiryInterval: 600, userProperties };
-  return site.connectTo(server, { clientId: 'c', username, cleanStart: false, properties });
+  return site.connectRaw(server, { clientId: 'c', username, cleanStart: false, properties });
 }
 
 async function publish(client: RawClient, topic: string): Promise<number> {

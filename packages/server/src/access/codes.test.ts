@@ -34,7 +34,7 @@ test('a refused login has the same code in the refusals and in the steps of an e
       'It sent no login, and anonymous clients are not allowed.',
     ],
   ] as const) {
-    await site.connectTo(site.server, {
+    await site.connectRaw(site.server, {
       clientId: code,
       username,
       password: password && Buffer.from(password),

@@ -33,7 +33,7 @@ for (const [title, table, pattern, properties] of [
       `[auth]\nunavailablePolicy = "close"\n[[authenticators]]\n${table.replace('HOST', host)}`,
     );
     await site.addUser('ada');
-    await rejects(site.connectTo(site.server, { username: 'ada', password: token, properties }));
+    await rejects(site.connectRaw(site.server, { username: 'ada', password: token, properties }));
     const alarm = await until(async () => (await alarmsOf(site))[0]);
     equal(alarm.code, 'authenticator-failed');
     match(alarm.message, pattern);

@@ -15,7 +15,7 @@ async function connected(
   password: string,
 ): Promise<[RawClient, number]> {
   const asked = { clientId: 'c', username: 'ada', password: Buffer.from(password) };
-  const client = await site.connectTo(server, asked);
+  const client = await site.connectRaw(server, asked);
   return [client, client.connack.reasonCode];
 }
 

@@ -26,14 +26,14 @@ for (const [holder, topic, expiry, isNeeded] of [
       ['lasting', 2 ** 32 - 1],
       ['expiring', 900],
     ] as const) {
-      const client = await site.connectTo(server, {
+      const client = await site.connectRaw(server, {
         clientId,
         properties: { sessionExpiryInterval },
       });
       await subscribe(client, clientId);
       client.stream.end();
     }
-    const publisher = await site.connectTo(server);
+    const publisher = await site.connectRaw(server);
     const publish = async (to: string, messageExpiryInterval?: number) => {
       const flags = { qos: 1, dup: false, retain: to === 'retained', packetId: 1 } as const;
       const content = {

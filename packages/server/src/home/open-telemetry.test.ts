@@ -40,7 +40,7 @@ test('sends the spans of a traced message to the collector', async t => {
   const endpoint = `http://127.0.0.1:${(collector.address() as AddressInfo).port}`;
   const set = [`telemetry.endpoint=${endpoint}`, 'telemetry.serviceName=broker 7'];
   const server = await site.startServer(await loadConfig({ set, firstListener: { port: 0 } }));
-  const client = await site.connectTo(server);
+  const client = await site.connectRaw(server);
   client.send(message);
   await client.expect(PacketType.puback);
   await server.close();

@@ -73,7 +73,7 @@ export class AccessSite extends ServerSite {
       way === 'token by AUTH'
         ? { properties: { ...fields?.properties, ...method } }
         : { username: name, password: proof };
-    return this.connectTo(this.server, { clientId: name, ...fields, ...login });
+    return this.connectRaw(this.server, { clientId: name, ...fields, ...login });
   }
 
   async #serve(): Promise<void> {

@@ -23,6 +23,6 @@ for (const homes of [1, 2]) {
     const source = await readConfig({ file: site.write('godwit.toml', text) });
     const server = site.own(await startServer(source, { write: () => {} }));
     equal(mock.callCount(), 1);
-    equal((await site.connectTo(server)).connack.reasonCode, 0);
+    equal((await site.connectRaw(server)).connack.reasonCode, 0);
   });
 }
