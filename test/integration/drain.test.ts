@@ -4,10 +4,10 @@ import { match } from 'node:assert/strict';
 import { suite, test } from 'node:test';
 import type { Client } from '@godwit/client';
 import { connect } from '@godwit/client/node';
-import { launcher } from '@godwit/testkit/command';
 import { Fixture } from '@godwit/testkit/fixture';
 import { freePort } from '@godwit/testkit/free-port';
 import { Program } from '@godwit/testkit/program';
+import { serveCommand } from '../support/command/serve-command.ts';
 import { skipWhereMissing } from '../support/installed.ts';
 import { mosquittoClients } from '../support/mosquitto-clients.ts';
 
@@ -16,11 +16,8 @@ const messages = 2_000;
 const pendingMax = 50;
 
 /** A server as people run it, once it listens. */
-async function serve(fixture: Fixture, port: number, ...options: string[]): Promise<Program> {
-  const args = [launcher, 'serve', '--port', String(port), ...options];
-  const server = fixture.spawn(process.execPath, args);
-  await server.line(/listening on mqtt:/);
-  return server;
+function serve(fixture: Fixture, port: number, ...options: string[]): Promise<Program> {
+  return serveCommand(fixture, ['--port', String(port), ...options]);
 }
 
 /** The message numbers received by any subscriber. */

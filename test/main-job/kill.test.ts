@@ -3,20 +3,15 @@ import { deepEqual, equal } from 'node:assert/strict';
 import { test } from 'node:test';
 import { until } from '@godwit/testkit';
 import type { IClientOptions } from 'mqtt';
+import { serveCommand } from '../support/command/serve-command.ts';
 import { deadlineMs } from '../support/inbox.ts';
-import { launcher, Site } from '../support/site.ts';
+import { Site } from '../support/site.ts';
 
 const versions: Record<string, IClientOptions> = {
   '5.0': { protocolVersion: 5, properties: { sessionExpiryInterval: 3600 } },
   '3.1.1': { protocolVersion: 4 },
   '3.1': { protocolVersion: 3, protocolId: 'MQIsdp' },
 };
-
-async function serve(site: Site) {
-  const args = [launcher, 'serve', '-p', '0', '--data-dir', site.dataDir];
-  const broker = site.spawn(process.execPath, args);
-  return { broker, url: await broker.says(/listening on (mqtt:\/\/[\d.]+:\d+)\D/) };
-}
 
 const values = Array.from({ length: 100 }, (_, n) => `${n}`);
 const sessionOf = (name: string): IClientOptions => ({
@@ -27,7 +22,8 @@ const sessionOf = (name: string): IClientOptions => ({
 
 test('acknowledged messages survive kill -9', async t => {
   const site = new Site(t);
-  const first = await serve(site);
+  const args = ['-p', '0', '--data-dir', site.dataDir];
+  const first = await serveCommand(site, args);
   for (const [name, version] of Object.entries(versions)) {
     const reader = await site.connectTo(first.url, sessionOf(name));
     await reader.subscribeAsync(`${name}/#`, { qos: 2 });
@@ -38,9 +34,9 @@ test('acknowledged messages survive kill -9', async t => {
       await Promise.all(values.map(value => sensor.publishAsync(`${name}/${qos}`, value, { qos })));
     }
   }
-  await first.broker.stop('SIGKILL');
+  await first.stop('SIGKILL');
 
-  const second = await serve(site);
+  const second = await serveCommand(site, args);
   for (const name of Object.keys(versions)) {
     await t.test(`MQTT ${name} gets its backlog in order, and the retained message`, async () => {
       const received: string[] = [];

@@ -59,8 +59,7 @@ async function migrated(fixture: ServerSite, settings: string[]): Promise<string
   doesNotMatch(stdout + (await readFile(file, 'utf8')), /s3cret|Without equivalent/);
   equal((await stat(join(folder, 'cloud.password'))).mode & 0o777, 0o600);
   const { storage, remotes, flows } = await loadConfig({ file });
-  const port = portOf(await fixture.serveConfig({ storage, remotes, flows }));
-  return port;
+  return portOf(await fixture.serveConfig({ storage, remotes, flows }));
 }
 
 async function original(fixture: Fixture, settings: string[]): Promise<number> {

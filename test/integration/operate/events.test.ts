@@ -6,7 +6,8 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { until } from '@godwit/testkit';
 import type { MqttClient } from 'mqtt';
-import { launcher, Site } from '../../support/site.ts';
+import { serveCommand } from '../../support/command/serve-command.ts';
+import { Site } from '../../support/site.ts';
 
 const stored =
   '[storage]\ndataDir = "@/data"\n[limits]\nqueueMessagesMax = 5\n[admin]\nrequestsPerSecondMax = 10000\n';
@@ -34,15 +35,8 @@ for (const homes of process.platform === 'linux' ? [1, 2] : [1]) {
     await night(site);
     match(site.log, /messages dropped .*sleeper.*queue_full/);
     await site.stop();
-    const killed = site.spawn(process.execPath, [
-      launcher,
-      'serve',
-      '-c',
-      site.path('godwit.toml'),
-      '--admin',
-      '0',
-    ]);
-    await fetch(`${await killed.says(/administered at (\S+)/)}/api/v1/alarms/history`);
+    const killed = await serveCommand(site, ['-c', site.path('godwit.toml'), '--admin', '0']);
+    await fetch(`${await killed.adminUrl()}/api/v1/alarms/history`);
     killed.kill('SIGKILL');
     doesNotMatch((await killed.outcome).stderr, /unclean/);
     await site.start(toml);

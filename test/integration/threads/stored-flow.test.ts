@@ -1,7 +1,8 @@
 /** A flow from the API keeps its messages when a crashed server starts with another number of homes. */
 import { ok } from 'node:assert/strict';
 import { test } from 'node:test';
-import { launcher, Site } from '../../support/site.ts';
+import { serveCommand } from '../../support/command/serve-command.ts';
+import { Site } from '../../support/site.ts';
 import { idAt, threadTest } from '../../support/threads.ts';
 
 test(
@@ -14,14 +15,8 @@ test(
     admin.port = 0
     limits.loopDelayMaxMs = 0
     listeners = [{ port = 0 }]`;
-    const server = site.spawn(process.execPath, [
-      launcher,
-      'serve',
-      '-c',
-      site.write('two.toml', toml(2)),
-    ]);
-    await server.says(/administered at \S+\n/);
-    const [, url, adminUrl] = /listening on (\S+).*administered at (\S+)/s.exec(server.output)!;
+    const server = await serveCommand(site, ['-c', site.write('two.toml', toml(2))]);
+    const adminUrl = await server.adminUrl();
     const headers = { 'content-type': 'application/json' };
     const call = async (method: string, path: string, body = {}): Promise<void> =>
       ok(
@@ -30,7 +25,7 @@ test(
       );
     await call('PUT', '/flows/stored', { from: 'in', to: 'out' });
     await call('POST', '/flows/stored/pause');
-    const device = await site.connectTo(url, { clientId: idAt(1, 'device') });
+    const device = await site.connectTo(server.url, { clientId: idAt(1, 'device') });
     let acknowledged = 0;
     const publish = (): void =>
       void device.publish('in', '1', { qos: 1 }, error => {

@@ -2,7 +2,7 @@
 
 import { equal } from 'node:assert/strict';
 import { Fixture } from '@godwit/testkit/fixture';
-import { launcher } from '../site.ts';
+import { serveCommand } from '../command/serve-command.ts';
 
 /** The dashboard's test users: one with full access, one read-only, and one who manages access. */
 export const user = { name: 'anna', password: 'low tide' } as const;
@@ -92,10 +92,10 @@ export class Godwit extends Fixture {
     this.configFile = this.write('godwit.toml', config + moreConfig);
     this.write('acl.toml', rules);
     this.write('users', `keeper:${passwordHash}\n`);
-    const options = ['serve', '--config', this.configFile, '--port', '0', '--admin', '0'];
-    const program = this.spawn(process.execPath, [launcher, ...options]);
-    this.mqttUrl = await program.says(/(mqtt:\S+)\n/);
-    this.adminUrl = await program.says(/administered at (\S+)\n/);
+    const options = ['--config', this.configFile, '--port', '0', '--admin', '0'];
+    const program = await serveCommand(this, options);
+    this.mqttUrl = program.url;
+    this.adminUrl = await program.adminUrl();
     this.defer(() => program.stop('SIGTERM'));
   }
 

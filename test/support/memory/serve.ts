@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import type { TestContext } from 'node:test';
 import type { Fixture } from '@godwit/testkit/fixture';
+import { serveCommand } from '../command/serve-command.ts';
 import { containerEnvironment } from './container.ts';
 import type { SmallBroker } from './trial.ts';
 
@@ -12,10 +13,13 @@ export async function serve(t: TestContext, fixture: Fixture, mib: number): Prom
   const text = readFileSync(bin, 'utf8')
     .replace('@godwit/runtime/launcher', name => import.meta.resolve(name))
     .replace('../dist/main.js', path => new URL(path, bin).href);
-  const args = [fixture.write('bin/godwit.mjs', text), 'serve', '-c', 'godwit.toml'];
-  const env = containerEnvironment(fixture.folder, mib);
-  const program = fixture.spawn(process.execPath, args, { cwd: fixture.folder, env, lifeMs: 0 });
-  const adminUrl = await program.says(/administered at (\S+)\n/);
+  const program = await serveCommand(fixture, ['-c', 'godwit.toml'], {
+    command: fixture.write('bin/godwit.mjs', text),
+    cwd: fixture.folder,
+    env: containerEnvironment(fixture.folder, mib),
+    lifeMs: 0,
+  });
+  const adminUrl = await program.adminUrl();
   const kib = (name: string): number =>
     Number(
       readFileSync(`/proc/${program.process.pid}/status`, 'utf8').match(`${name}:\\s*(\\d+)`)![1],
