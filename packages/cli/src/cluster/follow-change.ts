@@ -21,13 +21,17 @@ export async function followChange(caller: ClusterCaller): Promise<void> {
 
 /** Repeats a call for up to a minute while it fails with `NotYet`, and says once why it waits. */
 export async function patiently<T>(call: () => Promise<T>): Promise<T> {
-  const untilMs = systemClock.monotonicMs() + silenceMsMax;
-  for (let attempt = 1; ; attempt += 1) {
+  const startMs = systemClock.monotonicMs();
+  for (let hasTold = false; ; ) {
     try {
       return await call();
     } catch (error) {
-      if (!(error instanceof NotYet) || systemClock.monotonicMs() > untilMs) throw error;
-      if (attempt === 3) process.stderr.write(`${error.message}; trying again for a minute\n`);
+      const waitedMs = systemClock.monotonicMs() - startMs;
+      if (!(error instanceof NotYet) || waitedMs > silenceMsMax) throw error;
+      if (!hasTold && waitedMs >= 2 * pollMs) {
+        process.stderr.write(`${error.message}; trying again for a minute\n`);
+        hasTold = true;
+      }
     }
     await sleep(systemClock, pollMs);
   }
