@@ -24,25 +24,37 @@ export class HomeLogs implements HomeLogsPort {
     return new NatsLog(this.#servers, this.#clock, `${this.#subject}.files.${token}`, -1);
   }
 
+  /** A log whose leader does not answer must not keep the other logs where they are. */
   async placeLeaders(
     prefixes: readonly string[],
     own: string,
-  ): Promise<{ readonly leaders: readonly string[]; readonly behind: readonly string[] }> {
+  ): ReturnType<HomeLogsPort['placeLeaders']> {
+    const logs = [...prefixes.map(prefix => this.of(prefix)), this.home];
+    const results = await Promise.allSettled(logs.map(log => this.#placeLeader(log, own)));
+    const placed = results.flatMap(one => (one.status === 'fulfilled' && one.value) || []);
+    const error = results.find(one => one.status === 'rejected')?.reason;
+    if (placed.length === 0 && error !== undefined) throw error;
+    // Talking to the leader of the first log saves each append a hop.
+    if (placed.length > 0) this.#servers.prefer(placed[0].leader);
+    return {
+      leaders: [...new Set(placed.map(({ leader }) => leader))],
+      behind: [...new Set(placed.flatMap(({ behind }) => behind))],
+      ...(error && { error }),
+    };
+  }
+
+  /** Resolves with null while the log has no leader. */
+  async #placeLeader(
+    log: NatsLog,
+    own: string,
+  ): Promise<{ leader: string; behind: string[] } | null> {
     const cost = (name: string): number => this.#servers.leaderCost(name, own);
-    const leaders = new Set<string>();
-    const behind = new Set<string>();
-    for (const log of [...prefixes.map(prefix => this.of(prefix)), this.home]) {
-      const { leader, replicas = [], desired } = await log.placement();
-      if (leader === undefined) continue;
-      for (const { name, current } of replicas) if (!current) behind.add(name);
-      const current = replicas.filter(replica => replica.current).map(({ name }) => name);
-      // While a log moves, the servers choose its leader.
-      const [best] = [leader, ...(desired ? [] : current)].sort((a, b) => cost(a) - cost(b));
-      if (best !== leader) await log.moveLeader(best);
-      // Talking to the leader of the first log saves each append a hop.
-      if (leaders.size === 0) this.#servers.prefer(best);
-      leaders.add(best);
-    }
-    return { leaders: [...leaders], behind: [...behind] };
+    const { leader, replicas = [], desired } = await log.placement();
+    if (leader === undefined) return null;
+    const current = replicas.filter(replica => replica.current).map(({ name }) => name);
+    // While a log moves, the servers choose its leader.
+    const [best] = [leader, ...(desired ? [] : current)].sort((a, b) => cost(a) - cost(b));
+    if (best !== leader) await log.moveLeader(best);
+    return { leader: best, behind: replicas.flatMap(one => (one.current ? [] : one.name)) };
   }
 }

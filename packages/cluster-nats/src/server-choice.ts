@@ -115,7 +115,7 @@ export class ServerChoice {
 
   /** A server without a replica would only pass the request on, so the holders go first. */
   #pick(): { readonly server: OpenServer; readonly next: OpenServer } {
-    const { open: all, avoided } = this.#pool;
+    const { open: all, avoided, slowUrls } = this.#pool;
     const open =
       avoided.length > 0 && all.length > 1 ? all.filter(one => one.name !== avoided[0]) : all;
     if (open.length === 0) throw new Error('no server is reachable');
@@ -124,7 +124,10 @@ export class ServerChoice {
     if (holders[0] !== this.#firstHolder) this.#preferredUrl = '';
     this.#firstHolder = holders[0];
     const holding = holders.flatMap(name => open.find(one => one.name === name) ?? []);
-    const among = holding.length > 0 ? holding : open;
+    const fitting = holding.length > 0 ? holding : open;
+    const quick = fitting.filter(({ url }) => !slowUrls.includes(url));
+    // A failed request needs a second server to move to, even if that is far away.
+    const among = quick.length > 1 ? quick : fitting;
     const at = Math.max(
       0,
       among.findIndex(({ url }) => url === this.#preferredUrl),

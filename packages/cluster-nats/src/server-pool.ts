@@ -60,6 +60,8 @@ interface Member {
   info: NatsConnection['info'];
   error: string;
   pingsMs: number[];
+  /** The median of `pingsMs`; null while there are too few. */
+  medianMs: number | null;
   /** The shortest round trip on the present connection. */
   bestMs: number;
   /** When the unanswered ping was sent; null without one. */
@@ -73,6 +75,8 @@ export class ServerPool {
   isSpread = false;
   /** The names of the servers that should lead no log. The first should get no requests either. */
   avoided: readonly string[] = [];
+  /** The URLs of the servers that are slow, as of the last ping. */
+  slowUrls: readonly string[] = [];
   readonly #options: PoolOptions;
   readonly #onConnect: (connection: NatsConnection) => void;
   /** Each function renews one subscription of `subscribe` on a new connection. */
@@ -94,17 +98,13 @@ export class ServerPool {
   }
 
   get states(): readonly ServerState[] {
-    const medians = this.#members.map(({ pingsMs }) =>
-      pingsMs.length < pingsKept ? null : pingsMs.toSorted((a, b) => a - b)[pingsKept >> 1],
-    );
-    const fastestMs = Math.min(...medians.filter(median => median !== null));
     return this.#members.map(({ url, name, connection, info, error }, at) => ({
       url,
       name: name ?? info?.server_name ?? '',
       id: info?.server_id ?? '',
       version: info?.version ?? '',
       error: connection === null ? error : null,
-      isSlow: (medians[at] ?? 0) > Math.max(slowMs, 5 * fastestMs),
+      isSlow: this.slowUrls.includes(url),
       isLate: this.#isLate(this.#members[at]),
       hasJetStream: info?.jetstream === true,
       payloadBytesMax: info?.max_payload ?? 0,
@@ -197,7 +197,7 @@ export class ServerPool {
 
   #add(url: string, name: string | undefined): Member {
     const fresh = { connection: null, bulk: null, info: undefined, error: 'not connected yet' };
-    const times = { pingsMs: [], bestMs: 0, pingedAtMs: null, returnedAtMs: null };
+    const times = { pingsMs: [], medianMs: null, bestMs: 0, pingedAtMs: null, returnedAtMs: null };
     const member = { ...fresh, ...times, url, name, isRemoved: false };
     void this.#keepConnected(member);
     return member;
@@ -214,7 +214,14 @@ export class ServerPool {
     return Math.max(waitedMs, pingsMs.at(-1) ?? 0) >= bestMs + resendMs;
   }
 
+  #listSlow(): void {
+    const fastestMs = Math.min(...this.#members.flatMap(({ medianMs }) => medianMs ?? []));
+    const limitMs = Math.max(slowMs, 5 * fastestMs);
+    this.slowUrls = this.#members.flatMap(one => ((one.medianMs ?? 0) > limitMs ? one.url : []));
+  }
+
   #listOpen(): void {
+    this.#listSlow();
     this.#open = this.#members.flatMap(({ url, info, connection, bulk }) =>
       connection && bulk ? { url, name: info?.server_name ?? '', connection, bulk } : [],
     );
@@ -249,6 +256,7 @@ export class ServerPool {
       member.connection = null;
       member.bulk = null;
       member.pingsMs = [];
+      member.medianMs = null;
       this.#listOpen();
       await sleep(this.#options.clock, reconnectMs, this.#closing.signal);
     }
@@ -283,6 +291,9 @@ export class ServerPool {
       member.pingedAtMs = null;
       if (member.pingsMs.length === 0 || roundTripMs < member.bestMs) member.bestMs = roundTripMs;
       member.pingsMs = [...member.pingsMs, roundTripMs].slice(-pingsKept);
+      if (member.pingsMs.length === pingsKept)
+        member.medianMs = member.pingsMs.toSorted((a, b) => a - b)[pingsKept >> 1];
+      this.#listSlow();
       await sleep(this.#options.clock, pingMs, this.#closing.signal);
     }
   }

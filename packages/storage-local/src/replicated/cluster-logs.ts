@@ -71,12 +71,17 @@ export interface HomeLogs extends Logs {
    * Moves the leaders of the logs off slow and avoided servers, and off the server named `own`, so
    * that one machine's death does not cost both a takeover and an election.
    *
-   * @returns the names of the servers that lead a log, and of those that are behind in one
+   * @returns the names of the servers that lead a log, and of those that are behind in one.
+   *   With `error`, some logs have failed and are left out.
    */
   placeLeaders(
     prefixes: readonly string[],
     own: string,
-  ): Promise<{ readonly leaders: readonly string[]; readonly behind: readonly string[] }>;
+  ): Promise<{
+    readonly leaders: readonly string[];
+    readonly behind: readonly string[];
+    readonly error?: unknown;
+  }>;
 }
 
 /** What a node receives from the other nodes. */

@@ -94,11 +94,12 @@ export class HomeReplicas {
   async #placeLeaders(): Promise<void> {
     const { homeLogs, cluster, machines } = this.#parts;
     // While a replica is damaged, the keeper chooses the leaders.
-    const { leaders, behind } = this.#keeper.isDamaged
-      ? { leaders: this.leaders, behind: [] }
+    const { leaders, behind, error } = this.#keeper.isDamaged
+      ? { leaders: this.leaders, behind: [], error: undefined }
       : await homeLogs.placeLeaders(this.#lease.record.logs, machines?.server ?? cluster.node);
     this.leaders = leaders;
     this.behind = behind.filter(name => this.#wereBehind.includes(name));
     this.#wereBehind = behind;
+    if (error !== undefined) throw error;
   }
 }
