@@ -10,6 +10,8 @@ import { TestCluster } from '../src/testing/test-cluster.ts';
 class Machines extends TestCluster {
   /** The links that cannot be opened, each as the names of its two ends. */
   readonly blocked = new Set<string>();
+  /** The nodes that keep their log servers off. */
+  readonly pausing = new Set<string>();
   readonly #links: { ends: string; stream: ByteStream }[] = [];
 
   async start(t: TestContext): Promise<void> {
@@ -29,11 +31,18 @@ class Machines extends TestCluster {
       },
     );
     for (const [at, { name }] of this.logs.servers.entries()) this.logs.start(name, 'abc'[at]);
-    for (const name of 'abc') await this.add(name);
+    for (const name of 'abc')
+      await this.add(name, { pauseLogServer: isPaused => this.#pause(name, isPaused) });
     await this.until(
       () => new Set(this.status.homes?.flatMap(({ node }) => node ?? [])).size === 2,
     );
     await this.healthy();
+  }
+
+  #pause(name: string, isPaused: boolean): void {
+    if (isPaused === this.pausing.has(name)) return;
+    this.pausing[isPaused ? 'add' : 'delete'](name);
+    this.logs[isPaused ? 'stop' : 'start'](name);
   }
 
   block(from: string, to: string): void {
@@ -104,7 +113,11 @@ const faults: [name: string, start: Start, cause: RegExp, role?: string][] = [
     (cluster, victim) =>
       Object.assign(cluster.condition(victim), { isUnplugged: cluster.inTurn(6_000) }),
     /coming and going/,
+    'no home',
   ],
+  // The cluster takes a paused process for a dead one, and sets nobody aside.
+  ['a paused node', spoil({ isPaused: true, isUnplugged: () => true }), /^node \w is down/],
+  ['a paused log server', (cluster, victim) => cluster.logs.stop(victim), /log server \S+ is down/],
 ];
 
 async function sickRun(
@@ -135,17 +148,19 @@ async function sickRun(
   await publish('before');
   const startMs = cluster.clock.monotonicMs();
   start(cluster, victim, peer);
-  await cluster.until(() => cluster.asideAt(witness));
-  const aside = cluster.asideAt(witness)!;
-  match(status().problems[0], cause);
-  equal(aside, /link/.test(cause.source) && role === 'first home' ? peer : victim);
+  await cluster.until(() => cause.test(status().problems[0]));
+  const aside = cluster.asideAt(witness);
+  const blamed = /link/.test(cause.source) && role === 'first home' ? peer : victim;
+  equal(aside, /is down/.test(cause.source) ? undefined : blamed);
   await cluster.until(() =>
     status().homes!.every(one => one.state === 'serving' && one.node !== aside),
   );
-  const leaving = clients.filter(({ node }) => node === aside);
-  await cluster.until(
-    () => cluster.node(aside).urls.length === 0 && leaving.every(({ client }) => client.isClosed),
-  );
+  if (aside !== undefined) {
+    const leaving = clients.filter(({ node }) => node === aside);
+    await cluster.until(
+      () => cluster.node(aside).urls.length === 0 && leaving.every(({ client }) => client.isClosed),
+    );
+  }
   await publish('during');
   ok(cluster.clock.monotonicMs() - startMs <= 30_000);
   for (const id of ids) {
@@ -153,10 +168,13 @@ async function sickRun(
     await cluster.until(() => reader.received.length === 2);
     deepEqual(reader.received, ['news before', 'news during']);
   }
+  await cluster.pass(1_000);
+  deepEqual([...cluster.pausing], /going|answer|EROFS/.test(cause.source) ? [victim] : []);
   cluster.blocked.clear();
+  if (/log server/.test(cause.source)) cluster.logs.start(victim);
   for (const name of byRole) cluster.condition(name).mend();
   await cluster.healthy();
-  for (const id of ids) await cluster.connect(aside, id);
+  for (const id of ids) await cluster.connect(blamed, id);
 }
 
 for (const [name, start, cause, usualRole] of faults) {
@@ -208,4 +226,23 @@ test('a machine that is set aside runs the homes when the other nodes die', asyn
   await cluster.until(() => cluster.asideAt('a') && cluster.status.nodes[0].role === 'door');
   for (const name of 'bc') await cluster.kill(name);
   for (const id of ['ant', 'bee', 'cat', 'dog']) await cluster.connect('a', id);
+});
+
+test('a machine starts its log server again when the others have no quorum without it', async t => {
+  await using cluster = new Machines(settings);
+  await cluster.start(t);
+  const {
+    home,
+    doors: [victim, other],
+  } = cluster;
+  cluster.condition(victim).diskError = 'EACCES';
+  await cluster.until(() => cluster.pausing.has(victim));
+  await cluster.pass(20_000);
+  ok(cluster.pausing.has(victim));
+  const alarm = cluster.status.alarms!.find(({ code }) => code === 'log-server-down');
+  equal(alarm?.facts?.sickNode, victim);
+  cluster.logs.stop(other);
+  await cluster.pass(9_000);
+  equal(cluster.pausing.size, 0);
+  await cluster.connect(home, 'device', { isStored: true });
 });

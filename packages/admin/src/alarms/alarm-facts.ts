@@ -5,6 +5,8 @@ export interface AlarmFields {
   readonly node: string;
   /** A second node, which `node` differs from or cannot reach. */
   readonly peer: string;
+  /** The node that is set aside, if the problem only follows from its fault. */
+  readonly sickNode: string;
   /** The name of a cluster's home. */
   readonly home: string;
   /** The URL or the name of a log server. */

@@ -12,6 +12,7 @@ const changing: readonly string[] = [
   'largest',
   'commands',
   'remedy',
+  'sickNode',
   'times',
 ] satisfies AlarmField[];
 

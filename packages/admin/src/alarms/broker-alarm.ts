@@ -33,7 +33,8 @@ const nextSteps: Readonly<Record<Exclude<AlarmName, 'queue'>, string>> = {
   memory:
     'see what holds the memory with "godwit ctl status"; free some, or add memory and raise limits.memoryBudgetBytes if it is set',
   site: 'check its line and "godwit ctl refused", and run "godwit ctl flows" on its gateway; disable the user of a site that is closed',
-  storage: 'check the disk and its free space, and read the log',
+  storage:
+    'check the disk and its free space (in a cluster, the log servers first), and read the log',
 };
 const stepForUsers =
   'see "godwit ctl users --expiring", and run "godwit ctl issue-certificate NAME", or revoke a certificate that is out of use';

@@ -58,7 +58,7 @@ function zonesText({ zones }: ClusterStatus): string[] {
 
 function problemsText({ problems, alarms, zones }: ClusterStatus): string {
   // A node of an older version lists only the cluster's own problems.
-  const entries = alarms?.map(entryOf) ?? problems.map(message => [message]);
+  const entries = alarms ? entriesOf(alarms) : problems.map(message => [message]);
   if (entries.length === 0) {
     const caveat = zones?.some(({ risks }) => risks.length > 0)
       ? ' That does not hold for a whole zone.'
@@ -69,6 +69,18 @@ function problemsText({ problems, alarms, zones }: ClusterStatus): string {
     entries.flat().map(line => ({ problems: line })),
     ['problems'],
   );
+}
+
+/** The problems that only follow from a sick machine would hide the sentence that names the cause. */
+function entriesOf(alarms: readonly Alarm[]): string[][] {
+  const entries = alarms.filter(({ facts }) => facts?.sickNode === undefined).map(entryOf);
+  const count = alarms.length - entries.length;
+  if (count === 0) return entries;
+  const others = count === 1 ? '1 more problem follows' : `${count} more problems follow`;
+  return [
+    ...entries,
+    [`${others} from the node that is set aside; see "godwit cluster status --json"`],
+  ];
 }
 
 function entryOf({ severity, message, since, nextStep }: Alarm): string[] {

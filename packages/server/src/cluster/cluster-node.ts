@@ -30,21 +30,19 @@ import { type MemoryReading, memoryReader, NodeMemory } from './membership/node-
 import { NodeSettings } from './membership/node-settings.ts';
 import { Peers } from './membership/peers.ts';
 import { ShareLog } from './membership/share-log.ts';
-import type { Sensors } from './status/health-watch.ts';
+import type { HealthOptions } from './status/health-watch.ts';
 import { Reporter } from './status/reporter.ts';
 import { untilCaughtUp } from './status/stop-obstacles.ts';
 import type { NodeThreads } from './threads/node-threads.ts';
 
 /** Replacements for what a node takes from its machine. */
-export interface NodeOptions {
+export interface NodeOptions extends HealthOptions {
   /** Connects the main thread to the log servers. Default: the NATS servers of `cluster.servers`. */
   readonly connect?: (inbox: NodeInbox) => ClusterLogs;
   /** Given by the `Machine` that runs this node beside its own log server. */
   readonly machines?: Machines;
   /** Measures the node's memory. Default: that of this process. */
   readonly readMemory?: () => MemoryReading;
-  /** Measure the node's disk and CPU time. Default: those of this machine. */
-  readonly sensors?: Sensors;
 }
 
 export class ClusterNode {
@@ -143,7 +141,7 @@ export class ClusterNode {
       roomBytes: () => this.#reporter.roomBytes(),
     };
     this.#homes = new NodeHomes(this.#parts, this.#onFailure);
-    this.#reporter = new Reporter(this.#parts, this.#homes, options.sensors);
+    this.#reporter = new Reporter(this.#parts, this.#homes, options);
   }
 
   /** Where clients connect; empty while the ports are closed for want of a home. */

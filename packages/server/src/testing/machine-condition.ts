@@ -10,6 +10,8 @@ export class MachineCondition {
   diskError: string | null = null;
   /** Each timer of the node fires this much too late. */
   timerLagMs = 0;
+  /** No timer of the node fires until `mend`. */
+  isPaused = false;
   /** Whether the node reaches no log server now. */
   isUnplugged: () => boolean = () => false;
   /** Whether the log server of this name answers the node late now. */
@@ -33,7 +35,14 @@ export class MachineCondition {
     this.clock = {
       wallMs: () => clock.wallMs(),
       monotonicMs: () => clock.monotonicMs(),
-      after: (delayMs, call) => clock.after(delayMs + this.timerLagMs, call),
+      after: (delayMs, call) => {
+        const fire = (): void => {
+          if (this.isPaused) timer = clock.after(100, fire);
+          else call();
+        };
+        let timer = clock.after(delayMs + this.timerLagMs, fire);
+        return { cancel: () => timer.cancel() };
+      },
       defer: call => clock.defer(call),
     };
   }
@@ -45,6 +54,7 @@ export class MachineCondition {
 
   mend(): void {
     Object.assign(this, { freeBytes: 90e9, syncMs: 0, diskError: null, timerLagMs: 0 });
+    this.isPaused = false;
     this.isUnplugged = () => false;
     this.isLate = () => false;
   }

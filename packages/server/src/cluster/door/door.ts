@@ -13,6 +13,7 @@ import { type Bind, bindListener } from '../../listeners/bind-listener.ts';
 import type { ConnectRouter } from '../../listeners/connect-router.ts';
 import { FrontEnd } from '../../listeners/front-end.ts';
 import type { NodeContext } from '../membership/node-context.ts';
+import type { DoorHealth } from '../membership/node-health.ts';
 import { FailedHandshakes } from './failed-handshakes.ts';
 import { NodeDispatcher } from './node-dispatcher.ts';
 import { Routes } from './routes.ts';
@@ -27,7 +28,7 @@ export class Door {
   /** The node hands its homes over, and admits no more clients. */
   isStopping = false;
   /** The node's other threads, which bind the ports and follow the routes; null without any. */
-  threads: { readonly bind: Bind; update(): void } | null = null;
+  threads: { readonly bind: Bind; readonly health: DoorHealth; update(): void } | null = null;
   readonly bind: Bind = (listener, options) =>
     this.threads?.bind(listener, options) ?? bindListener(listener, options);
   readonly #context: NodeContext;

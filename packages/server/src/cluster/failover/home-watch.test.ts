@@ -43,3 +43,31 @@ for (const losesNews of [false, true]) {
     deepEqual(reader.received, ['news kept']);
   });
 }
+
+test('an empty replica without a leader is not taken for lost logs', async t => {
+  await using cluster = new TestCluster();
+  let isCutOff = false;
+  await cluster.add('a');
+  await cluster.add('b', {
+    connect(inbox) {
+      const logs = cluster.logs.connect({ losesNews: () => isCutOff }, inbox);
+      const homeLogs = logs.ofHome('0');
+      const { last, isWritable } = homeLogs.home;
+      t.mock.method(homeLogs.home, 'last', async () => (isCutOff ? null : last()));
+      t.mock.method(homeLogs.home, 'isWritable', async () => !isCutOff && isWritable());
+      return Object.assign(logs, { ofHome: () => homeLogs });
+    },
+  });
+  await cluster.healthy();
+  isCutOff = true;
+  const codes = () =>
+    cluster
+      .node('b')
+      .status()
+      .alarms!.map(({ code }) => code);
+  await cluster.until(() => codes().includes('no-quorum'));
+  deepEqual(
+    [codes().includes('logs-lost'), cluster.node('b').status().home],
+    [false, cluster.home],
+  );
+});

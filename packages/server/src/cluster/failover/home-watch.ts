@@ -73,6 +73,11 @@ export class HomeWatch {
     return this.seen !== undefined && !this.#isOutage;
   }
 
+  /** Whether the home has just stored a record. */
+  get isAlive(): boolean {
+    return !!this.seen && this.#context.clock.monotonicMs() - this.seen.seenMs <= aliveMs;
+  }
+
   /** Number of connections that this node carries to the home. */
   get carried(): number {
     return this.#uplink?.size ?? 0;
@@ -158,15 +163,21 @@ export class HomeWatch {
     if (!this.hasQuorum) await homeLogs.home.create();
     const { seen } = this;
     const read = await readHome(this.#follower, clock, seen?.number);
+    // A log server that is cut off while it catches up has an empty replica, and no leader.
+    if (!read && seen) await this.#checkLeader();
     if (!read || !seen || read.number > seen.number || read.record.dataId !== seen.record.dataId) {
       this.hasSeenLife ||= Boolean(read && seen);
       this.seen = read;
     }
     const isQuiet = !this.seen || clock.monotonicMs() - this.seen.seenMs > probeAfterMs;
-    if (isQuiet && !(await homeLogs.home.isWritable()))
-      throw new EngineError('io', 'they have no leader');
+    if (isQuiet) await this.#checkLeader();
     this.#lastWritableMs = clock.monotonicMs();
     this.#writableSinceMs ??= this.#lastWritableMs;
+  }
+
+  async #checkLeader(): Promise<void> {
+    if (!(await this.#context.homeLogs.home.isWritable()))
+      throw new EngineError('io', 'they have no leader');
   }
 
   #link(): void {
@@ -195,7 +206,7 @@ export class HomeWatch {
   }
 
   #route(): void {
-    const { home, label, log, clock, stopping, isOnThread } = this.#context;
+    const { home, label, log, stopping, isOnThread } = this.#context;
     if (stopping.aborted) return;
     const { routes } = this.#door;
     const serving = this.seen?.record.phase === 'serving' ? this.seen : null;
@@ -204,9 +215,8 @@ export class HomeWatch {
       const message = 'this node is a door (a gateway node) to the home (the active node)';
       log.info(label + message, { home: this.#uplink?.home.node });
     }
-    const isAlive = serving !== null && clock.monotonicMs() - serving.seenMs <= aliveMs;
     // A home that has just died still looks alive, so only a lasting break counts.
-    const isCutOff = isAlive && (this.#uplink?.downMs ?? 0) > 2 * aliveMs;
+    const isCutOff = serving !== null && this.isAlive && (this.#uplink?.downMs ?? 0) > 2 * aliveMs;
     routes.setRemote(home, route, isCutOff);
     this.unlinkedNode = isCutOff ? this.#uplink?.home.node : undefined;
     if (this.isCalm && !this.#isServed) this.#pause.wake();

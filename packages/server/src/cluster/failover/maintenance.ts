@@ -45,7 +45,8 @@ export class Maintenance implements ClusterControl {
     const { log } = this.#parts;
     const [before, after] = [this.record.aside, fields.aside];
     await this.#lease.update(fields);
-    if (before) log.info('a node is no longer set aside', { node: before.node });
+    if (before && before.node !== after?.node)
+      log.info('a node is no longer set aside', { node: before.node });
     if (after) log.warn('setting a node aside', { node: after.node, reason: after.description });
     for (const { node } of [before, after].filter(one => one !== undefined)) this.#follow(node);
   }

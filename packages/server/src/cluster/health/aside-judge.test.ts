@@ -72,6 +72,8 @@ const findings: [title: string, health: ByNode<NodeHealth>, aside?: string][] = 
   ['two sick machines', { a: { diskError: 'EIO' }, b: slow }],
   ['a slow disk and a bad link elsewhere', { b: slow, c: { unlinked: ['a'] } }],
   ['a starved node', { b: late }, 'b'],
+  ['a hung door', { b: { hungThread: 'door-1' } }, 'b'],
+  ['a silent door under overload', { a: late, b: { hungThread: 'door-1' }, c: late }],
   ['a busy node', { b: { pace: { ...late.pace, cpuMs: 101 } } }],
   ['a busy node whose syncs seem slow', { b: { ...slow, pace: { ...late.pace, cpuMs: 101 } } }],
   ['overload of two nodes', { a: { pace: { ...pace, isPunctual: false } }, b: late }],
@@ -191,4 +193,53 @@ test('a lasting fault is no relapse, and a relapse begins its probation afresh',
   equal(scene.pass(30), undefined);
   scene.pass(6, { b: slow });
   deepEqual([scene.pass(59), scene.pass(1)], ['b', undefined]);
+});
+
+const missingC = { a: { unsteady: ['c'] }, b: { unsteady: ['c'] } };
+
+test('an unsteady node is set aside during its absence, and returns while its log server is off', () => {
+  const scene = new Scene();
+  scene.pass(1);
+  scene.running = 'ab';
+  equal(
+    scene.pass(9, { ...missingC, a: { ...missingC.a, pace: { ...pace, isPunctual: false } } }),
+    undefined,
+  );
+  deepEqual([scene.pass(1, missingC), scene.pass(1, missingC)], [undefined, 'c']);
+  deepEqual(avoidedServers(scene.record), ['c']);
+  scene.running = 'abc';
+  const off = { c: { isServerDown: true } };
+  deepEqual([scene.pass(29, off), scene.pass(1, off)], ['c', undefined]);
+});
+
+test('a node that was removed is not set aside for its absence', () => {
+  const scene = new Scene();
+  scene.pass(1);
+  scene.running = 'ab';
+  scene.record = { ...scene.record, nodes: [...'ab'] };
+  equal(scene.pass(2, missingC), undefined);
+});
+
+test('a cause that stops the log server replaces a milder one, and is no relapse', () => {
+  const scene = new Scene();
+  const causes = [
+    { c: { unlinked: ['a'] } },
+    { c: slow },
+    { c: { syncsMs: [5_000] } },
+    missingC,
+  ].map(health => scene.pass(6, health) && scene.record.aside!.cause);
+  deepEqual(causes, ['link', 'link', 'disk-failed', 'disk-failed']);
+  deepEqual([avoidedServers(scene.record), scene.record.returns], [['c'], undefined]);
+});
+
+test('a note names the faults that several machines have had for six seconds', () => {
+  const [scene, health] = [new Scene(), { a: slow, b: slow }];
+  scene.pass(5, health);
+  equal(scene.judge.note, null);
+  scene.pass(1, health);
+  match(scene.judge.note!, /not clearly better: a \(its disk takes 400 ms for a sync\), b \(/);
+  scene.pass(6, { b: slow });
+  equal(scene.judge.note, null);
+  scene.pass(6, health);
+  match(scene.judge.note!, /better: a \([^,]+$/);
 });

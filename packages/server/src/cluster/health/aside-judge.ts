@@ -3,8 +3,10 @@
  * a takeover loses no time. Only a decision that the first home has put into its record counts.
  */
 import type { HomeRecord, NodeAside } from '@godwit/storage-local/replicated';
+import type { NodeReport } from '../membership/peers.ts';
 import { asideObstacle, type ClusterFacts } from './aside-obstacle.ts';
 import { type Diagnosis, diagnose, type Sickness } from './diagnosis.ts';
+import { stopsLogServer } from './log-server-pause.ts';
 
 const secondsKept = 10;
 /** A sickness lasts if it was found in this many of the last ten seconds. */
@@ -35,21 +37,30 @@ export class AsideJudge {
   #found: readonly (string | undefined)[] = [];
   /** For how long the node that is set aside has been well, and has been needed. */
   #seconds = { node: '', well: 0, needed: 0 };
+  /** For how long there have been symptoms for which no single machine is to blame. */
+  #sharedSeconds = 0;
+  /** The last report of each node of the cluster, also of one that is silent now. */
+  #lastReports: ReadonlyMap<string, NodeReport> = new Map();
 
   /** Call it once a second. @returns the changes that the record needs, or null */
   judge(facts: JudgeFacts): AsideFields | null {
-    const { record, reports, neededBytes, wallMs } = facts;
+    const { record, wallMs } = facts;
     const { aside, returns = [] } = record;
-    const patients = reports.flatMap(({ node, role, health }) =>
-      health === undefined || role === 'starting' ? [] : { ...health, node },
-    );
-    const diagnosis = diagnose({ patients, neededBytes, aside: aside?.node, first: record.node });
+    const diagnosis = this.#diagnose(facts);
     const sickness = this.#lasting(diagnosis.sickness);
     if (this.#seconds.node !== aside?.node)
       this.#seconds = { node: aside?.node ?? '', well: 0, needed: 0 };
-    this.note = null;
+    this.note = this.#noteOnSharedFault(diagnosis, aside);
+    // A cause that stops the machine's log server replaces a milder one that was found earlier.
+    if (
+      aside &&
+      sickness?.node === aside.node &&
+      stopsLogServer(sickness) &&
+      !stopsLogServer(aside)
+    )
+      return { aside: { ...aside, ...sickness, peerServer: undefined } };
     if (sickness !== null && sickness.node !== aside?.node) {
-      const next = asideFor(sickness, facts);
+      const next = asideFor(sickness, this.#lastReports, facts);
       const obstacle = obstacleTo(next, diagnosis, facts);
       if (obstacle === null) return { ...withReturn(record, wallMs), aside: next };
       this.note = `node ${next.node} stays in service although ${next.description}, because ${obstacle}`;
@@ -57,6 +68,35 @@ export class AsideJudge {
     if (aside !== undefined)
       return this.#isOver(aside, diagnosis, facts) ? withReturn(record, wallMs) : null;
     return returns.some(one => one.untilMs <= wallMs) ? withReturn(record, wallMs) : null;
+  }
+
+  #diagnose({ record, reports, neededBytes }: JudgeFacts): Diagnosis {
+    const silent = [...this.#lastReports.values()].filter(
+      ({ node }) => record.nodes.includes(node) && reports.every(one => one.node !== node),
+    );
+    this.#lastReports = new Map([...silent, ...reports].map(one => [one.node, one]));
+    const patients = reports.flatMap(({ node, role, health }) =>
+      health === undefined || role === 'starting' ? [] : { ...health, node },
+    );
+    const absent = silent.map(({ node }) => node);
+    return diagnose({
+      patients,
+      absent,
+      neededBytes,
+      aside: record.aside?.node,
+      first: record.node,
+    });
+  }
+
+  #noteOnSharedFault(
+    { sickness, symptoms }: Diagnosis,
+    aside: NodeAside | undefined,
+  ): string | null {
+    const inService = sickness === null ? symptoms.filter(({ node }) => node !== aside?.node) : [];
+    this.#sharedSeconds = inService.length > 0 ? this.#sharedSeconds + 1 : 0;
+    if (this.#sharedSeconds < lastingSeconds) return null;
+    const list = inService.map(({ node, description }) => `${node} (${description})`).sort();
+    return `these nodes stay in service because other machines are not clearly better: ${list.join(', ')}`;
   }
 
   #lasting(sickness: Sickness | null): Sickness | null {
@@ -71,10 +111,12 @@ export class AsideJudge {
     const report = facts.reports.find(one => one.node === node);
     const hasRestarted = report !== undefined && report.instance !== instance;
     if (hasRestarted || !facts.record.nodes.includes(node)) return true;
-    const isWell = report?.health?.isServerDown === false && !hasSymptom(node, diagnosis);
+    const health = report?.health;
+    const isRunning = health !== undefined && (!health.isServerDown || stopsLogServer(aside));
+    const isWell = isRunning && !hasSymptom(node, diagnosis);
     const isNeeded =
       asideObstacle(node, server, facts) !== null ||
-      facts.reports.every(one => one.node === node || diagnosis.unwell.includes(one.node));
+      facts.reports.every(one => one.node === node || isUnwell(one.node, diagnosis));
     const seconds = this.#seconds;
     seconds.well = isWell ? seconds.well + 1 : 0;
     seconds.needed = isNeeded ? seconds.needed + 1 : 0;
@@ -96,8 +138,12 @@ export function withReturn(
   return { aside: undefined, returns: kept.length > 0 ? kept : undefined };
 }
 
-function asideFor({ node, peer, cause, description }: Sickness, facts: JudgeFacts): NodeAside {
-  const [own, other] = [node, peer].map(name => facts.reports.find(one => one.node === name));
+function asideFor(
+  { node, peer = '', cause, description }: Sickness,
+  reports: ReadonlyMap<string, NodeReport>,
+  facts: JudgeFacts,
+): NodeAside {
+  const [own, other] = [reports.get(node), reports.get(peer)];
   const before = lastReturn(node, facts)?.probationSeconds;
   const { first, max } = probationSeconds;
   return {
@@ -128,6 +174,10 @@ function lastReturn(
   return record.returns?.find(one => one.node === node && one.untilMs > wallMs);
 }
 
-function hasSymptom(node: string, { unwell, badlyLinked }: Diagnosis): boolean {
-  return unwell.includes(node) || badlyLinked.includes(node);
+function isUnwell(node: string, { symptoms }: Diagnosis): boolean {
+  return symptoms.some(one => one.node === node);
+}
+
+function hasSymptom(node: string, diagnosis: Diagnosis): boolean {
+  return isUnwell(node, diagnosis) || diagnosis.badlyLinked.includes(node);
 }

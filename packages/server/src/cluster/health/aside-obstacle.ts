@@ -48,7 +48,8 @@ function canRunHomes({ role, holdings, alarmCodes = [] }: NodeReport): boolean {
   return role !== 'starting' && holdings?.isWilling === true && !hasFailed;
 }
 
-function hasQuorumWithout(
+/** Whether the log servers that are up form a quorum of each log without this one. */
+export function hasQuorumWithout(
   server: string | undefined,
   { servers, holders, reports }: ClusterFacts,
 ): boolean {

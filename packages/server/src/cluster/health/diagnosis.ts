@@ -25,14 +25,16 @@ export interface Sickness {
 export interface Diagnosis {
   /** Null unless exactly one machine explains all symptoms, and clearly differs from the others. */
   readonly sickness: Sickness | null;
-  /** The nodes that have a symptom of their own. */
-  readonly unwell: readonly string[];
+  /** The symptoms that nodes have of their own, one for each such node. */
+  readonly symptoms: readonly Sickness[];
   /** The nodes at the ends of bad links. */
   readonly badlyLinked: readonly string[];
 }
 
 export interface DiagnosisFacts {
   readonly patients: readonly Patient[];
+  /** The nodes that have been heard before, and are silent now. */
+  readonly absent: readonly string[];
   /** The room that the homes need on a machine. */
   readonly neededBytes: number;
   /** The node that is set aside now. */
@@ -47,13 +49,13 @@ interface Symptom extends Sickness {
 }
 
 export function diagnose(facts: DiagnosisFacts): Diagnosis {
-  const { patients } = facts;
-  const symptoms = patients.flatMap(one => symptomOf(one, facts) ?? []);
+  const { patients, absent } = facts;
+  const symptoms = [
+    ...patients.flatMap(one => symptomOf(one, facts) ?? []),
+    ...absent.flatMap(node => unsteadiness(node, patients) ?? []),
+  ];
   const links = badLinks(patients);
-  const found = {
-    unwell: symptoms.map(({ node }) => node),
-    badlyLinked: [...new Set(links.flat())],
-  };
+  const found = { symptoms, badlyLinked: [...new Set(links.flat())] };
   if (symptoms.length === 0) return { ...found, sickness: linkSickness(links, facts) };
   const [{ isBetter, ...sickness }] = symptoms;
   const standsOut =
@@ -64,7 +66,7 @@ export function diagnose(facts: DiagnosisFacts): Diagnosis {
 }
 
 function symptomOf(own: Patient, { patients, neededBytes, aside }: DiagnosisFacts): Symptom | null {
-  const { node, diskError, pace } = own;
+  const { node, diskError, pace, hungThread } = own;
   const [syncMs = 0] = own.syncsMs;
   const symptom = (
     cause: Symptom['cause'],
@@ -76,20 +78,36 @@ function symptomOf(own: Patient, { patients, neededBytes, aside }: DiagnosisFact
   if (diskError !== undefined) return symptom('disk-failed', `its disk fails with ${diskError}`);
   // A late node cannot time its disk, but it can tell that a call hangs.
   if (syncMs >= (pace.isLate ? hungSyncMs : slowSyncMs)) {
-    return symptom(
-      'disk-slow',
-      syncMs < hungSyncMs ? `its disk takes ${syncMs} ms for a sync` : 'its disk does not answer',
-      ({ syncsMs }) => slowFactor * syncsMs[syncsMs.length >> 1] <= syncMs,
-    );
+    const isFaster = ({ syncsMs }: Patient): boolean =>
+      slowFactor * syncsMs[syncsMs.length >> 1] <= syncMs;
+    return syncMs < hungSyncMs
+      ? symptom('disk-slow', `its disk takes ${syncMs} ms for a sync`, isFaster)
+      : symptom('disk-failed', 'its disk does not answer', isFaster);
   }
   const others = patients.filter(one => one !== own);
-  // Under a load that delays the other machines too, lateness and silence say nothing about this one.
-  if (!others.every(one => one.pace.isPunctual)) return null;
-  if (others.length > 1 && others.every(({ unsteady }) => unsteady.includes(node)))
-    return symptom('unsteady', 'it keeps coming and going');
+  const unsteady = unsteadiness(node, others);
+  if (unsteady !== null || !arePunctual(others)) return unsteady;
+  if (hungThread !== undefined)
+    return symptom('starved', `its thread ${hungThread} does not answer`);
   // The busiest node is late because of its load, which would only move on with its homes.
   const isStarved = pace.isLate && pace.cpuMs <= Math.max(idleCpuMs, ...others.map(cpuOf));
   return isStarved ? symptom('starved', 'it gets too little CPU time') : null;
+}
+
+function unsteadiness(node: string, others: readonly Patient[]): Symptom | null {
+  const isAgreed = others.length > 1 && others.every(({ unsteady }) => unsteady.includes(node));
+  if (!isAgreed || !arePunctual(others)) return null;
+  return {
+    node,
+    cause: 'unsteady',
+    description: 'it keeps coming and going',
+    isBetter: () => true,
+  };
+}
+
+/** Under a load that delays the other machines too, the lateness or silence of one says nothing. */
+function arePunctual(others: readonly Patient[]): boolean {
+  return others.every(({ pace }) => pace.isPunctual);
 }
 
 function cpuOf({ pace }: Patient): number {

@@ -35,7 +35,7 @@ export class PaceMeter {
   }
 
   /** Sleeps, and takes a sample. Use it once a second, for the pause of a loop that runs anyway. */
-  async sleep(delayMs: number, signal: AbortSignal): Promise<void> {
+  async sleep(delayMs: number, signal?: AbortSignal): Promise<void> {
     const dueMs = this.#clock.monotonicMs() + delayMs;
     await sleep(this.#clock, delayMs, signal);
     const now = { atMs: this.#clock.monotonicMs(), cpuMs: this.#readCpuMs() };

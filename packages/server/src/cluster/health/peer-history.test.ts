@@ -32,13 +32,24 @@ function after(seconds: string): PeerHistory {
 for (const [finding, found, notFound] of [
   [
     'lagging',
-    ['l.l.l.l.l...', 'xxxxx'],
-    ['llll', 'lllll....', 'lllll-', 'llll-lll', 'ddddd', 'LLLLLL', `llll${'.'.repeat(16)}l`],
+    ['l.l.l.l...', 'xxxx'],
+    ['lll', 'lllll....', 'lllll-', 'llll-lll', 'ddddd', 'LLLLLL', `lll${'.'.repeat(17)}l`],
   ],
   [
     'unsteady',
-    ['.-.-.'],
-    ['.--.', '.-r-r', '.0.0.', '.-w-w', `.-.-${'.'.repeat(16)}`, `.-${'.'.repeat(120)}-.`],
+    ['.-.-', '.-.-.', `.-.${'-'.repeat(60)}`],
+    [
+      '.--.',
+      '.--',
+      '.-.-r',
+      '.-.0',
+      `.-${'.'.repeat(122)}-`,
+      '.-r-r',
+      '.0.0.',
+      '.-w-w',
+      `.-.-${'.'.repeat(16)}`,
+      `.-${'.'.repeat(120)}-.`,
+    ],
   ],
 ] as const) {
   test(`the histories in which a peer counts as ${finding}`, () => {

@@ -2,25 +2,26 @@
 import type { ServerState } from '@godwit/storage-local/replicated';
 import type { NodeReport } from '../membership/peers.ts';
 
-/** A link lags if five of its last twenty pings were late, and one of the last four. */
-const pings = { kept: 20, lateMin: 5, recent: 4 };
-/** A node is unsteady if it comes back twice within this many seconds. */
+/** A link lags if four of its last twenty pings were late, and one of the last four. */
+const pings = { kept: 20, lateMin: 4, recent: 4 };
+/** A node is unsteady if it falls silent again within this many seconds of a return. */
 const returnSeconds = 120;
-/** A node counts as unsteady for this many seconds after such a return. */
+/** An unsteady node counts as such while it is silent, and for this many seconds after its return. */
 const unsteadySeconds = 15;
+const never = Number.NEGATIVE_INFINITY;
 
 interface Peer {
-  readonly node: string;
+  readonly instance: string;
   /** The second in which the peer was last heard. */
   heardAt: number;
-  /** The seconds of the peer's last two returns. */
+  /** The seconds of the peer's last two returns, the newest first. */
   returns: readonly number[];
   /** Whether each recent ping of the peer's log server was late. */
   pings: readonly boolean[];
 }
 
 export class PeerHistory {
-  /** By instance, so that a restart is no absence. */
+  /** By name. A node that has restarted begins afresh. */
   readonly #peers = new Map<string, Peer>();
   /** Whether each recent ping of the log server on this machine was late. */
   #ownPings: readonly boolean[] = [];
@@ -33,16 +34,19 @@ export class PeerHistory {
   get lagging(): string[] {
     const lateMin = pings.lateMin + 2 * lateCount(this.#ownPings);
     return this.#namesOf(
-      one => lateCount(one.pings) >= lateMin && one.pings.includes(true, -pings.recent),
+      ({ heardAt, pings: results }) =>
+        heardAt === this.#second &&
+        lateCount(results) >= lateMin &&
+        results.includes(true, -pings.recent),
     );
   }
 
   get unsteady(): string[] {
-    return this.#namesOf(
-      ({ returns: [first, second] }) =>
-        second !== undefined &&
-        second - first <= returnSeconds &&
-        this.#second - second < unsteadySeconds,
+    const now = this.#second;
+    return this.#namesOf(({ heardAt, returns: [last = never, before = never] }) =>
+      heardAt < now
+        ? heardAt - last <= returnSeconds && this.#aloneAt < heardAt
+        : last - before <= returnSeconds && now - last < unsteadySeconds,
     );
   }
 
@@ -65,21 +69,22 @@ export class PeerHistory {
     if (reports.length === 0) this.#aloneAt = now;
     this.#ownPings = withPing(this.#ownPings, ownServer);
     for (const { instance, node, health } of reports) {
-      const peer = this.#peers.get(instance) ?? { node, heardAt: now, returns: [], pings: [] };
+      const known = this.#peers.get(node);
+      const peer =
+        known?.instance === instance ? known : { instance, heardAt: now, returns: [], pings: [] };
       const isBack = peer.heardAt < now - 1;
       if (isBack && this.#aloneAt < peer.heardAt && !health?.pace.wasBusy)
-        peer.returns = [...peer.returns, now].slice(-2);
+        peer.returns = [now, ...peer.returns].slice(0, 2);
       peer.pings = isBack || health?.isServerDown ? [] : withPing(peer.pings, health?.server);
       peer.heardAt = now;
-      this.#peers.set(instance, peer);
+      this.#peers.set(node, peer);
     }
-    for (const [instance, { heardAt }] of this.#peers)
-      if (now - heardAt > returnSeconds) this.#peers.delete(instance);
+    for (const [node, { heardAt }] of this.#peers)
+      if (now - heardAt > returnSeconds) this.#peers.delete(node);
   }
 
   #namesOf(matches: (peer: Peer) => boolean): string[] {
-    const heard = [...this.#peers.values()].filter(({ heardAt }) => heardAt === this.#second);
-    return heard.filter(matches).map(({ node }) => node);
+    return [...this.#peers].flatMap(([node, peer]) => (matches(peer) ? node : []));
   }
 }
 

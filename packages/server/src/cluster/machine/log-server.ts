@@ -4,14 +4,15 @@ import { statfs } from 'node:fs/promises';
 import { createInterface } from 'node:readline';
 import type { Writable } from 'node:stream';
 import { serverConfig } from '@godwit/cluster-nats';
-import { type Clock, diskSpace, sleep } from '@godwit/runtime';
+import { type Clock, diskSpace, sleep, type Timer } from '@godwit/runtime';
 import { FrequentLog } from '../../log/frequent-log.ts';
 import type { Log } from '../../log/log.ts';
 import type { MachineFolder } from './machine-folder.ts';
 import { addressOf, addressText, type Member, type Members, Port } from './members.ts';
 
 const restartMs = { min: 1_000, max: 30_000 };
-const stopMs = 10_000;
+/** A server that has not ended this long after the request is killed. Clients may wait for a pause. */
+const endMs = { stop: 10_000, pause: 2_000 };
 const configName = 'nats.conf';
 /** Becomes the server, and stops it if descriptor 3 closes unannounced, as after `kill -9`. */
 const tether = '(read -r line <&3 || kill $$) >/dev/null 2>&1 & exec "$@" 3<&-';
@@ -44,6 +45,10 @@ export class LogServer {
   /** The child handles SIGHUP. Before that, the signal would end it. */
   #isReady = false;
   #isReloadDue = false;
+  /** Kills the child that has been asked to stop; null unless it has. */
+  #killing: Timer | null = null;
+  /** Resolves at the end of a pause; null while there is none. */
+  #pause: PromiseWithResolvers<void> | null = null;
   #text = '';
   #bytesMax = 0;
 
@@ -83,34 +88,51 @@ export class LogServer {
     if (this.#isReady) this.#child?.kill('SIGHUP');
   }
 
+  /** Keeps the server stopped, or lets it run again. */
+  pause(isPaused: boolean): void {
+    if (isPaused === (this.#pause !== null) || this.#stopping.signal.aborted) return;
+    this.#pause?.resolve();
+    this.#pause = isPaused ? Promise.withResolvers() : null;
+    if (!isPaused) return;
+    this.#options.log.warn('stopping the log server until this machine returns or is needed');
+    this.#endChild(endMs.pause);
+  }
+
+  async stop(): Promise<void> {
+    this.pause(false);
+    this.#stopping.abort();
+    this.#endChild(endMs.stop);
+    await this.#running;
+  }
+
   /**
    * Stops the server through its lame duck mode, in which it gives up the logs that it leads and
    * still votes for their next leaders. So no client waits for an election.
    */
-  async stop(): Promise<void> {
-    this.#stopping.abort();
-    this.#child?.kill(this.#isReady ? 'SIGUSR2' : 'SIGTERM');
-    const timer = this.#options.clock.after(stopMs, () => this.#child?.kill('SIGKILL'));
-    await this.#running;
-    timer.cancel();
+  #endChild(killAfterMs: number): void {
+    const child = this.#child;
+    if (child === null || this.#killing !== null) return;
+    child.kill(this.#isReady ? 'SIGUSR2' : 'SIGTERM');
+    this.#killing = this.#options.clock.after(killAfterMs, () => child.kill('SIGKILL'));
   }
 
   async #supervise(): Promise<void> {
     const { clock, log } = this.#options;
     const { signal } = this.#stopping;
-    for (let pauseMs = restartMs.min; !signal.aborted; pauseMs *= 2) {
+    for (let delayMs = restartMs.min; !signal.aborted; ) {
       const startMs = clock.monotonicMs();
-      const cause = await this.#run();
-      if (signal.aborted) return;
+      const cause = await (this.#pause?.promise ?? this.#run());
+      if (cause === undefined) continue;
       const isLasting = clock.monotonicMs() - startMs > 2 * restartMs.max;
-      pauseMs = isLasting ? restartMs.min : Math.min(pauseMs, restartMs.max);
-      log.error('the log server has ended, and starts again', { cause, seconds: pauseMs / 1000 });
-      await sleep(clock, pauseMs, signal);
+      delayMs = isLasting ? restartMs.min : Math.min(delayMs, restartMs.max);
+      log.error('the log server has ended, and starts again', { cause, seconds: delayMs / 1000 });
+      await sleep(clock, delayMs, signal);
+      delayMs *= 2;
     }
   }
 
-  /** Resolves with the cause of the process's end. */
-  #run(): Promise<string> {
+  /** Resolves with the cause of the process's end; undefined if it was asked to stop. */
+  #run(): Promise<string | undefined> {
     const { program, folder, log } = this.#options;
     const command = [program, '--config', folder.path(configName)];
     // In a process group of its own, the server outlives Ctrl-C until the node has handed over.
@@ -127,9 +149,13 @@ export class LogServer {
     return new Promise<string>(resolve => {
       child.on('error', error => resolve(error.message));
       child.on('close', (code, signal) => resolve(signal ?? `exit code ${code}`));
-    }).finally(() => {
+    }).then(cause => {
+      const wasAsked = this.#killing !== null;
+      this.#killing?.cancel();
+      this.#killing = null;
       this.#child = null;
       this.#isReady = false;
+      return wasAsked ? undefined : cause;
     });
   }
 
@@ -140,7 +166,7 @@ export class LogServer {
       if (this.#isReloadDue) this.reload();
     }
     // A lame duck would now wait minutes for its clients, and it ignores SIGTERM.
-    if (text === 'JetStream Shutdown' && this.#stopping.signal.aborted) this.#child?.kill('SIGINT');
+    if (text === 'JetStream Shutdown' && this.#killing !== null) this.#child?.kill('SIGINT');
     // A server whose disk was full keeps JetStream off until its next start.
     if (/^JetStream out of .* DISABLED/.test(text)) this.#child?.kill('SIGTERM');
     const isRoutine =

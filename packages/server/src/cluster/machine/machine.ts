@@ -311,7 +311,8 @@ export class Machine {
       this.#inbox = inbox;
       return this.#logs;
     };
-    const options = { connect, machines: this.#view };
+    const pauseLogServer = (isPaused: boolean): void => this.#server.pause(isPaused);
+    const options = { connect, pauseLogServer, machines: this.#view };
     this.#node = await ClusterNode.start(this.#source, this.#stream, clock, options);
     await (this.#stopping.signal.aborted ? this.#node.close() : this.#watch(this.#node));
   }

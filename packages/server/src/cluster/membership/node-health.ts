@@ -23,14 +23,21 @@ export interface NodeHealth {
   readonly diskError?: string | undefined;
   /** The bytes that the machine can still store; absent if unknown. */
   readonly roomBytes?: number | undefined;
-  /** The pace of a home's thread if that is late, or else of the main thread. */
+  /** The pace of a home's or a door's thread if that is late, or else of the main thread. */
   readonly pace: ThreadPace;
+  /** The name of a door thread that has been silent for seconds. */
+  readonly hungThread?: string | undefined;
   /** The nodes that run a home to which this node cannot link. */
   readonly unlinked: readonly string[];
   /** The nodes whose log servers often answer this node late, or not at all. */
   readonly lagging: readonly string[];
-  /** The nodes that have just come back from their second absence in a short time. */
+  /** The nodes that are away for the second time in a short while, or have just been. */
   readonly unsteady: readonly string[];
+}
+
+/** What the main thread knows of the node's door threads. */
+export interface DoorHealth extends Pick<NodeHealth, 'hungThread'> {
+  readonly latePace: ThreadPace | undefined;
 }
 
 export const healthSchema: z.ZodType<NodeHealth> = z.object({
@@ -45,6 +52,7 @@ export const healthSchema: z.ZodType<NodeHealth> = z.object({
     wasBusy: z.boolean(),
     cpuMs: z.number(),
   }),
+  hungThread: z.string().optional(),
   unlinked: z.array(z.string()),
   lagging: z.array(z.string()),
   unsteady: z.array(z.string()),

@@ -13,6 +13,7 @@ import { type ClusterConfig, hostOf, parseAddress } from '../../config/cluster-c
 import { isLoopback } from '../../loopback.ts';
 import { memoryLack } from '../membership/node-memory.ts';
 import { isPreloading, type NodeReport } from '../membership/peers.ts';
+import { markConsequence } from './consequences.ts';
 import { type HomesFacts, homesStatus } from './homes-status.ts';
 import { type HomeLogsFacts, type ReplicaStatus, replicaStatus } from './replica-status.ts';
 import { type ZoneFacts, zoneNotes, zoneStatus } from './zone-status.ts';
@@ -65,15 +66,12 @@ export function clusterStatus(facts: StatusFacts): ClusterStatus {
         home !== undefined && !isServing && clusterProblem('node-not-serving', { node }),
     ),
     ...servers.flatMap(server => serverProblems(server, cluster)),
-    ...reports.flatMap(({ node, alarms, nextSteps, alarmCodes }) =>
-      alarms.map((message, at) =>
-        reportedProblem(node, { ...alarmCodes?.[at], message, nextStep: nextSteps?.[at] }),
-      ),
-    ),
+    ...reports.flatMap(ownProblems),
     ...reports.flatMap(report => differences(report, home ?? reports[0])),
     (record === undefined || record.phase === 'adopting') && copyTimes(reports),
   ]
     .filter(one => one !== false)
+    .map(one => markConsequence(one, record?.aside, facts))
     .sort((a, b) => Number(isLostQuorum(b)) - Number(isLostQuorum(a)));
   const severity = hasQuorum ? 'warning' : 'critical';
   const alarms = [
@@ -114,6 +112,12 @@ function zoneOfNode(
 /** A lost quorum causes most other problems, so it is listed first. */
 function isLostQuorum({ code }: ClusterProblem): boolean {
   return code === 'no-quorum';
+}
+
+function ownProblems({ node, alarms, nextSteps, alarmCodes }: NodeReport): ClusterProblem[] {
+  return alarms.map((message, at) =>
+    reportedProblem(node, { ...alarmCodes?.[at], message, nextStep: nextSteps?.[at] }),
+  );
 }
 
 function setAside(record: HomeRecord | undefined): ClusterProblem | false {

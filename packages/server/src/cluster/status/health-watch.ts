@@ -4,9 +4,11 @@ import type { ServerState } from '@godwit/storage-local/replicated';
 import { hostOf } from '../../config/cluster-config.ts';
 import type { NodeHomes } from '../failover/node-homes.ts';
 import type { NodeParts } from '../failover/node-parts.ts';
-import { AsideJudge } from '../health/aside-judge.ts';
+import { AsideJudge, type JudgeFacts } from '../health/aside-judge.ts';
+import { hasQuorumWithout } from '../health/aside-obstacle.ts';
 import { type CheckedDisk, DiskCheck, diskOf } from '../health/disk-check.ts';
 import { isAlmostFull, roomPerHomeBytes } from '../health/disk-room.ts';
+import { LogServerPause, stopsLogServer } from '../health/log-server-pause.ts';
 import { PaceMeter } from '../health/pace-meter.ts';
 import { PeerHistory } from '../health/peer-history.ts';
 import type { NodeHealth } from '../membership/node-health.ts';
@@ -19,6 +21,13 @@ export interface Sensors {
   readonly readCpuMs: () => number;
 }
 
+export interface HealthOptions {
+  /** Measure the node's disk and CPU time. Default: those of this machine. */
+  readonly sensors?: Sensors;
+  /** Stops the log server that runs beside this node, or lets it run. It is called once a second. */
+  readonly pauseLogServer?: (isPaused: boolean) => void;
+}
+
 export class HealthWatch {
   /** Undefined until the first call of `measure`. */
   health: NodeHealth | undefined;
@@ -28,8 +37,11 @@ export class HealthWatch {
   readonly #homes: NodeHomes;
   readonly #history = new PeerHistory();
   readonly #judge = new AsideJudge();
+  readonly #pause = new LogServerPause();
+  readonly #pauseLogServer: HealthOptions['pauseLogServer'];
 
-  constructor(parts: NodeParts, homes: NodeHomes, sensors: Sensors | undefined) {
+  constructor(parts: NodeParts, homes: NodeHomes, { sensors, pauseLogServer }: HealthOptions) {
+    this.#pauseLogServer = pauseLogServer;
     this.#parts = parts;
     this.#homes = homes;
     this.disk = new DiskCheck(sensors?.disk ?? diskOf(parts.dataDir), parts.clock);
@@ -54,6 +66,7 @@ export class HealthWatch {
   measure(rooms: NodeReport['rooms']): void {
     const { servers } = this.#parts.logs;
     const { all, role } = this.#homes;
+    const doors = this.#parts.door.threads?.health;
     const server = this.#ownServer(servers);
     const roomBytes = server && rooms[server.id];
     const known = [roomBytes, this.disk.space?.freeBytes].filter(bytes => bytes !== undefined);
@@ -65,7 +78,8 @@ export class HealthWatch {
       syncsMs: this.disk.syncsMs,
       diskError: this.disk.error,
       roomBytes: known.length > 0 ? Math.floor(Math.min(...known)) : undefined,
-      pace: all.find(({ latePace }) => latePace)?.latePace ?? this.meter.pace,
+      pace: all.find(({ latePace }) => latePace)?.latePace ?? doors?.latePace ?? this.meter.pace,
+      hungThread: doors?.hungThread,
       unlinked: [...new Set(all.flatMap(({ parts }) => parts.watch.unlinkedNode ?? []))],
       lagging: this.#history.lagging,
       unsteady: this.#history.unsteady,
@@ -79,7 +93,7 @@ export class HealthWatch {
     const maintenance = first.failover.term?.maintenance;
     const record = maintenance?.record ?? first.parts.firstRecord();
     if (record === undefined) return;
-    const changes = this.#judge.judge({
+    const facts: JudgeFacts = {
       record,
       isEnabled: cluster.setAside ?? true,
       reports: [...new Map([...peers.reports, own].map(one => [one.node, one])).values()],
@@ -88,9 +102,22 @@ export class HealthWatch {
       records: new Map(all.map(({ parts }) => [parts.key, parts.watch.seen?.record])),
       neededBytes: this.#neededBytes,
       wallMs: peers.wallMs(),
-    });
+    };
+    const changes = this.#judge.judge(facts);
     // A failure ends the lease, which the term reports.
     if (changes !== null) maintenance?.setAside(changes).catch(() => {});
+    this.#pauseLogServer?.(this.#shouldPause(facts));
+  }
+
+  #shouldPause(facts: JudgeFacts): boolean {
+    const { first, all } = this.#homes;
+    const own = this.health?.server;
+    return this.#pause.update({
+      isHarmful: first.failover.isSetAside && stopsLogServer(facts.record.aside),
+      isConnected: facts.servers.some(one => one.name !== own && one.error === null && !one.isLate),
+      areHomesWriting: all.every(({ parts }) => parts.watch.isAlive),
+      haveOthersQuorum: hasQuorumWithout(own, facts),
+    });
   }
 
   get #neededBytes(): number {

@@ -19,7 +19,7 @@ import { checkServers } from '../membership/check-servers.ts';
 import type { AlarmSource } from '../membership/node-alarms.ts';
 import type { NodeReport } from '../membership/peers.ts';
 import { clusterStatus } from './cluster-status.ts';
-import { HealthWatch, type Sensors } from './health-watch.ts';
+import { type HealthOptions, HealthWatch } from './health-watch.ts';
 import { settingsDigest } from './settings-digest.ts';
 
 const reportMs = 1_000;
@@ -41,10 +41,10 @@ export class Reporter {
   #rooms: NodeReport['rooms'] = {};
   #settings: NodeReport['settings'] = {};
 
-  constructor(parts: NodeParts, homes: NodeHomes, sensors?: Sensors) {
+  constructor(parts: NodeParts, homes: NodeHomes, options: HealthOptions) {
     this.#parts = parts;
     this.#homes = homes;
-    this.#health = new HealthWatch(parts, homes, sensors);
+    this.#health = new HealthWatch(parts, homes, options);
   }
 
   /** Runs until the node stops. The loops are separate so that a slow check delays no report. */

@@ -1,12 +1,14 @@
 /** The entry of a node's door thread. It has a link of its own to each home of the cluster. */
 import { workerData } from 'node:worker_threads';
-import { systemClock as clock } from '@godwit/runtime';
+import { systemClock as clock, sleep } from '@godwit/runtime';
 import type { ByteStream } from '@godwit/transport';
 import type { ClusterConfig } from '../../config/cluster-config.ts';
 import { type DoorOwner, type DoorPort, DoorThread } from '../../threads/door-thread.ts';
 import { openPipe } from '../../threads/pipe.ts';
 import { NodeDispatcher } from '../door/node-dispatcher.ts';
 import { Routes } from '../door/routes.ts';
+import { PaceMeter } from '../health/pace-meter.ts';
+import type { ThreadPace } from '../membership/node-health.ts';
 import { type Directory, HomeLinks, type PipeTo } from './home-links.ts';
 import { passLink } from './pass-link.ts';
 
@@ -15,8 +17,8 @@ const reportMs = 500;
 /** A node's main thread, as a door sees it. */
 export interface DoorNode {
   readonly pipeTo: PipeTo;
-  /** Takes the number of connections that the door carries to other nodes. */
-  setCarried(count: number): void;
+  /** @param carried the number of connections that the door carries to other nodes */
+  setState(carried: number, pace: ThreadPace): void;
 }
 
 export class NodeDoor extends DoorThread<DoorOwner & DoorNode> {
@@ -43,9 +45,12 @@ export class NodeDoor extends DoorThread<DoorOwner & DoorNode> {
     this.#route();
   }
 
-  keepReporting(): void {
-    this.main.tell('setCarried', this.#links.carried);
-    clock.after(reportMs, () => this.keepReporting());
+  async keepReporting(): Promise<void> {
+    const meter = new PaceMeter(clock);
+    for (let isNewSecond = true; ; isNewSecond = !isNewSecond) {
+      this.main.tell('setState', this.#links.carried, meter.pace);
+      await (isNewSecond ? meter.sleep(reportMs) : sleep(clock, reportMs));
+    }
   }
 
   protected entrance(port: DoorPort): (stream: ByteStream) => void {
@@ -62,4 +67,4 @@ export class NodeDoor extends DoorThread<DoorOwner & DoorNode> {
   }
 }
 
-new NodeDoor(workerData).keepReporting();
+void new NodeDoor(workerData).keepReporting();

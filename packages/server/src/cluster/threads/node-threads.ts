@@ -17,6 +17,7 @@ import { logSink } from '../../threads/thread-log.ts';
 import type { NodeHomes } from '../failover/node-homes.ts';
 import type { NodeParts } from '../failover/node-parts.ts';
 import type { Machines } from '../membership/node-context.ts';
+import type { DoorHealth, ThreadPace } from '../membership/node-health.ts';
 import type { DoorNode, NodeDoor } from './door-worker.ts';
 import { type Directory, emptyDirectory, type PipeTo } from './home-links.ts';
 import { memoryParts, takeMemory } from './memory-part.ts';
@@ -26,6 +27,16 @@ import { type SlotHost, ThreadedSlot } from './threaded-slot.ts';
 
 /** A scrape goes on without a home whose thread takes longer. */
 const metricsMs = 3_000;
+/** A door that has not reported for this long counts as hung. */
+const hungMs = 5_000;
+
+interface DoorState {
+  /** The number of connections that the door carries to other nodes. */
+  readonly carried: number;
+  readonly pace: ThreadPace;
+  /** Counted in steps, so that a stall of the whole process is not blamed on the door. */
+  silentMs: number;
+}
 
 interface ThreadOptions {
   readonly doors: number;
@@ -40,8 +51,8 @@ export class NodeThreads {
   readonly #homes: NodeHomes;
   readonly #options: ThreadOptions;
   readonly #doors: DoorThreads<NodeDoor>;
-  /** The number of connections that each door carries to other nodes. */
-  readonly #carried: number[] = [];
+  /** The last report of each door, by its number. */
+  readonly #doorStates = new Map<number, DoorState>();
   /** The directory and the configuration that the doors have. */
   #directory = emptyDirectory;
   #config: Config;
@@ -61,9 +72,7 @@ export class NodeThreads {
       addCounts: counts => this.#addCounts(counts),
       callsOf: (door): DoorNode => ({
         pipeTo: this.#pipeTo,
-        setCarried: count => {
-          this.#carried[door] = count;
-        },
+        setState: (carried, pace) => this.#doorStates.set(door, { carried, pace, silentMs: 0 }),
       }),
     });
     const host = this.#slotHost();
@@ -73,7 +82,15 @@ export class NodeThreads {
 
   /** Number of connections that the doors carry to other nodes. */
   get carried(): number {
-    return this.#carried.reduce((sum, count) => sum + count, 0);
+    return this.#doorStates.values().reduce((sum, { carried }) => sum + carried, 0);
+  }
+
+  get health(): DoorHealth {
+    const hung = this.#doorStates.entries().find(([, { silentMs }]) => silentMs > hungMs);
+    return {
+      latePace: this.#doorStates.values().find(({ pace }) => pace.isLate)?.pace,
+      hungThread: hung && `door-${hung[0]}`,
+    };
   }
 
   /** The homes that serve on threads, for the node's metrics. */
@@ -121,6 +138,7 @@ export class NodeThreads {
     const { clock, stopping } = this.#parts;
     while (!stopping.aborted) {
       this.update();
+      for (const state of this.#doorStates.values()) state.silentMs += stepMs;
       await sleep(clock, stepMs, stopping);
     }
   }
