@@ -77,16 +77,11 @@ export class Fleet {
     return found;
   }
 
-  /** The process of the machine's log server. */
-  serverPid({ node }: Machine): number {
-    return Number([...node.output.matchAll(/starting the log server.*?pid\W+(\d+)/g)].at(-1)![1]);
-  }
-
   /** Kills a machine's node, and waits for its log server, which writes files while it stops. */
   async #shutDown(machine: Machine): Promise<void> {
     await machine.node.stop();
     if (!machine.node.output.includes('starting the log server')) return;
-    const status = `/proc/${this.serverPid(machine)}/status`;
+    const status = `/proc/${machine.serverPid}/status`;
     // An ended orphan stays a zombie (Z) in the trial's namespace. A frozen server (T) cannot write.
     await until(
       'the log server has ended',
@@ -96,7 +91,7 @@ export class Fleet {
 
   /** Ends both processes of a machine at once, as a power cut does. */
   async powerOff(machine: Machine): Promise<void> {
-    process.kill(this.serverPid(machine), 'SIGKILL');
+    process.kill(machine.serverPid, 'SIGKILL');
     await machine.node.stop();
   }
 

@@ -1,4 +1,4 @@
-/** Records what MQTT.js clients on three homes see during a fault, and checks its order. */
+/** Records what MQTT.js clients on several homes see during a fault, and checks its order. */
 
 import { deepEqual } from 'node:assert/strict';
 import type { ShareMap } from '@godwit/broker';
@@ -57,7 +57,8 @@ export class History {
       const sent: string[] = [];
       for (let n = 0; !isOver; n += 1) {
         const sentMs = clock.monotonicMs();
-        await this.#writers[(first + (n % 2)) % 3].publishAsync(topic, `${n}`, { qos: 1, retain });
+        const writer = this.#writers[(first + (n % 2)) % this.#writers.length];
+        await writer.publishAsync(topic, `${n}`, { qos: 1, retain });
         sent.push(`${n}`);
         this.waits.push({ ms: clock.monotonicMs() - sentMs, endMs: clock.monotonicMs() });
         if (this.#pauseMs > 0) await sleep(clock, this.#pauseMs);

@@ -42,7 +42,7 @@ export async function busiestServer(fleet: Fleet, login: IClientOptions): Promis
     clients.push(client);
   }
   await Promise.all(clients.map((client, n) => client.subscribeAsync(`devices/${n}`, { qos: 1 })));
-  const read = () => Promise.all(fleet.members.map(machine => workOf(fleet, machine)));
+  const read = () => Promise.all(fleet.members.map(workOf));
   const before = await read();
   await Promise.all(
     clients.map(async (client, n) => {
@@ -62,14 +62,14 @@ export async function busiestServer(fleet: Fleet, login: IClientOptions): Promis
   return Object.fromEntries(keys.map(key => [key, most(key)])) as unknown as ServerWork;
 }
 
-async function workOf(fleet: Fleet, machine: Machine): Promise<ServerWork> {
+async function workOf(machine: Machine): Promise<ServerWork> {
   const script = `Promise.all(['jsz', 'varz'].map(page => fetch('http://127.0.0.1:1888/' + page)
     .then(answer => answer.json()))).then(pages => console.log(JSON.stringify(pages)))`;
   const reader = machine.service(process.execPath, '--eval', script);
   reader.start();
   equal(await reader.exited, 0, reader.output);
   const [jsz, varz] = JSON.parse(reader.output);
-  const stat = readFileSync(`/proc/${fleet.serverPid(machine)}/stat`, 'utf8').split(' ');
+  const stat = readFileSync(`/proc/${machine.serverPid}/stat`, 'utf8').split(' ');
   return {
     storedBytes: jsz.bytes,
     storedRecords: jsz.messages,

@@ -123,6 +123,12 @@ export class Machine {
     ]);
   }
 
+  /** The process of the machine's log server, whether the test or the node has started it. */
+  get serverPid(): number {
+    const starts = [...this.node.output.matchAll(/starting the log server.*?pid\W+(\d+)/g)];
+    return this.server.pid ?? Number(starts.at(-1)![1]);
+  }
+
   /** Returns any command on this machine, not yet started. */
   service(...command: string[]): Service {
     return new Service([...this.#enter, ...command]);

@@ -1,7 +1,7 @@
 /** The table of lasting faults of one machine or one link, on the machines of a test site. */
 import { equal } from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
-import { mkdirSync, statfsSync } from 'node:fs';
+import { existsSync, mkdirSync, statfsSync } from 'node:fs';
 import { systemClock as clock, sleep } from '@godwit/runtime';
 import { type Machine, Service } from './machine.ts';
 import type { Site } from './site.ts';
@@ -17,25 +17,24 @@ export interface Fault {
   readonly problem: RegExp;
   /** The homes stay linked, so they promise one order. */
   readonly keepsOrder?: boolean;
+  /** The machine cannot close its client ports, so only its readiness check turns clients away. */
+  readonly keepsPorts?: boolean;
 }
 
-const volumes = ['data', 'nats'];
 const volumeBytes = 64 * 1024 ** 3;
 const syncs = 'fsync,fdatasync';
 const writes = `${syncs},pwrite64,pwritev`;
 const badLink = /is set aside because its links? to/;
 
-/** Gives each machine file systems of its own, in memory. */
-export function mountVolumes(site: Site): void {
-  for (const path of site.machines.flatMap(one => volumes.map(name => one.path(name)))) {
-    mkdirSync(path);
-    execFileSync('mount', ['-t', 'tmpfs', '-o', `size=${volumeBytes},mode=700`, 'none', path]);
-    site.defer(() => site.powerOff().then(() => execFileSync('umount', ['--lazy', path])));
-  }
+/** Gives a folder a file system of its own, in memory. */
+export function mountVolume(site: Site, path: string): void {
+  mkdirSync(path);
+  execFileSync('mount', ['-t', 'tmpfs', '-o', `size=${volumeBytes},mode=700`, 'none', path]);
+  site.defer(() => site.powerOff().then(() => execFileSync('umount', ['--lazy', path])));
 }
 
 function leaveFree(machine: Machine, freeBytes: number): void {
-  for (const path of volumes.map(name => machine.path(name))) {
+  for (const path of [machine.path('data'), machine.path('nats')].filter(existsSync)) {
     const { blocks, bfree, bsize } = statfsSync(path);
     execFileSync('mount', ['-o', `remount,size=${(blocks - bfree) * bsize + freeBytes}`, path]);
   }
@@ -55,12 +54,12 @@ function threadsNamed(machine: Machine, prefix: string): string[] {
 }
 
 function spoilDisk(machine: Machine, calls: string, effect: string): Mend {
-  const ofServer = ['-f', '-p', `${machine.server.pid}`];
+  const ofServer = ['-f', '-p', `${machine.serverPid}`];
   return inject(calls, effect, threadsNamed(machine, 'libuv'), ofServer);
 }
 
-function delayHomeThreads(machine: Machine, delay: string): Mend {
-  return inject('epoll_pwait', `delay_exit=${delay}`, threadsNamed(machine, 'home-'));
+function delayThreads(machine: Machine, prefix: string, delay: string): Mend {
+  return inject('epoll_pwait,epoll_wait', `delay_exit=${delay}`, threadsNamed(machine, prefix));
 }
 
 /** Drops the packets that `to` gets from `from`. `only` is a further condition of nftables. */
@@ -80,9 +79,9 @@ async function dropBothWays(one: Machine, other: Machine, only = ''): Promise<Me
   return () => Promise.all(mends.map(mend => mend()));
 }
 
-function pause(service: Service): Mend {
-  service.signal('SIGSTOP');
-  return () => service.signal('SIGCONT');
+function pause(pid: number): Mend {
+  process.kill(pid, 'SIGSTOP');
+  return () => process.kill(pid, 'SIGCONT');
 }
 
 function unplug(machine: Machine): Mend {
@@ -144,22 +143,38 @@ export const faults: Readonly<Record<string, Fault>> = {
     start: victim => repeat(() => unplug(victim), 7_000, 7_000),
     problem: /is set aside because (it keeps coming and going|its links? to)/,
   },
-  'paused-node': { start: ({ node }) => pause(node), problem: /^node \w is down/ },
+  'paused-node': { start: ({ node }) => pause(node.pid!), problem: /^node \w+ is down/ },
   'starved-node': {
-    start: ({ node }) => repeat(() => pause(node), 500, 60),
+    start: ({ node }) => repeat(() => pause(node.pid!), 500, 60),
     problem: /is set aside because it gets too little CPU time/,
   },
-  'paused-log-server': { start: ({ server }) => pause(server), problem: /log server \S+ is down/ },
+  'paused-log-server': {
+    start: ({ serverPid }) => pause(serverPid),
+    problem: /log server \S+ is down/,
+  },
   'starved-log-server': {
-    start: ({ server }) => repeat(() => pause(server), 300, 30),
+    start: ({ serverPid }) => repeat(() => pause(serverPid), 300, 30),
+    problem: /log server \S+ is slow/,
+  },
+  'stuttering-log-server': {
+    start: ({ serverPid }) => repeat(() => pause(serverPid), 1_500, 500),
     problem: /log server \S+ is slow/,
   },
   'paused-thread': {
-    start: victim => delayHomeThreads(victim, '1000s'),
+    start: victim => delayThreads(victim, 'home-', '1000s'),
     problem: /its thread does not answer/,
   },
   'starved-thread': {
-    start: victim => delayHomeThreads(victim, '500ms'),
+    start: victim => delayThreads(victim, 'home-', '500ms'),
+    problem: /is set aside because it gets too little CPU time/,
+  },
+  'paused-door-thread': {
+    start: victim => delayThreads(victim, 'door-0', '1000s'),
+    problem: /is set aside because its thread door-0 does not answer/,
+    keepsPorts: true,
+  },
+  'starved-door-thread': {
+    start: victim => delayThreads(victim, 'door-0', '500ms'),
     problem: /is set aside because it gets too little CPU time/,
   },
 };

@@ -145,9 +145,9 @@ export async function expectNoLoss({ fleet, load, notices }: Running): Promise<v
 
 /** A killed log server comes back; a killed node takes its server along, and keeps its copies. */
 async function restart({ fleet, load }: Running, machine: Machine): Promise<void> {
-  const killed = fleet.serverPid(machine);
+  const killed = machine.serverPid;
   process.kill(killed, 'SIGKILL');
-  await until('the log server runs again', () => fleet.serverPid(machine) !== killed);
+  await until('the log server runs again', () => machine.serverPid !== killed);
   match(machine.node.output, /the log server has ended, and starts again.*SIGKILL/);
   await fleet.healthy();
   await machine.node.stop();

@@ -1,26 +1,69 @@
 /** Trials in which one machine or one link is faulty but not dead, and one in which none is. */
-import { doesNotMatch, ok } from 'node:assert/strict';
+import { doesNotMatch, equal, ok } from 'node:assert/strict';
+import { writeFileSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
 import { systemClock as clock, sleep } from '@godwit/runtime';
 import { SeededRandom } from '@godwit/testkit';
+import { Fleet, printed } from '../fleet.ts';
 import { History } from '../history.ts';
 import { HomesLoad } from '../homes-load.ts';
 import { balanced, configure, shareMapAt } from '../homes-site.ts';
-import { type Machine, threadCount } from '../machine.ts';
+import { type Machine, threadCount, token } from '../machine.ts';
 import { expectOpen } from '../operator.ts';
-import { type Fault, faults, mountVolumes } from '../sick-faults.ts';
+import { type Fault, faults, mountVolume } from '../sick-faults.ts';
 import { type Site, until } from '../site.ts';
 import { type Trials, within } from '../trial.ts';
 
 /** The machine that runs the first home, and another that leads logs. */
 const roles = ['first-home', 'leader'] as const;
 /** The clients' waits are measured for this long after the cluster has reacted. */
-const afterMs = 10_000;
+const afterMs = 20_000;
+/** With this variable, the log servers are those of `cluster.servers`, which the nodes cannot stop. */
+const hasSeparateNats = process.env.SEPARATE_NATS !== undefined;
+const homeCount = 3 * threadCount;
+const settings = `listeners = [{ host = "0.0.0.0" }]
+auth.allowAnonymous = "always"
+limits.queueMessagesMax = 1_000_000
+storage.dataDir = "data"
+
+[admin]
+host = "0.0.0.0"
+port = 9090
+tokens = [{ name = "test", file = "token", scopes = ["metrics", "read", "write"] }]
+`;
+
+/** Replaces the site's machines by three that form a cluster with the commands of the manual. */
+async function formCluster(site: Site): Promise<void> {
+  const fleet = new Fleet(site);
+  site.machines = [await fleet.add('m1'), await fleet.add('m2'), await fleet.add('m3')];
+  for (const machine of site.machines) mountVolume(site, machine.path('data'));
+  const [first, second, third] = site.machines;
+  writeFileSync(first.path('token'), token);
+  writeFileSync(first.path('godwit.toml'), settings);
+  const [, TOKEN] = /join (\S+)\n/.exec(await fleet.run(first, 'cluster', 'init', '--no-start'))!;
+  // The load expects the will of each connection that breaks.
+  first.edit('godwit.toml', /willGraceSeconds = \d+/, 'rebalanceSeconds = 1');
+  await fleet.enrol(first, ['serve', '-c', 'godwit.toml'], /listening/);
+  const command = printed('cluster join TOKEN', { TOKEN });
+  await fleet.enrol(second, command, /waiting for 1 more machine/);
+  await fleet.enrol(third, command, /has joined the cluster/);
+}
+
+async function startWithSeparateNats(site: Site): Promise<void> {
+  for (const machine of site.machines)
+    for (const name of ['data', 'nats']) mountVolume(site, machine.path(name));
+  configure(site, { homes: homeCount, rebalanceSeconds: 1 });
+  await site.start();
+}
+
+/** A node's own log server has the node's name and a random end. */
+function nodeOf(server: string): string {
+  return server.split('-')[0];
+}
 
 async function startLoad(site: Site): Promise<HomesLoad> {
-  configure(site, { homes: 3, rebalanceSeconds: 1 });
-  await site.start();
-  await balanced(site.machines, 3);
+  await (hasSeparateNats ? startWithSeparateNats(site) : formCluster(site));
+  await balanced(site.machines, homeCount);
   const load = new HomesLoad(site, new SeededRandom(1), 3);
   await load.open();
   await load.flows();
@@ -32,11 +75,11 @@ async function startLoad(site: Site): Promise<HomesLoad> {
 async function reaction(site: Site, fault: Fault, witness: Machine): Promise<Machine | undefined> {
   const problem = await within(30, 'named', site.problem(witness, fault.problem));
   console.log(problem);
-  const aside = site.named(/^node (\w) is set aside/.exec(problem)?.[1] ?? null);
+  const aside = site.named(/^node (\w+) is set aside/.exec(problem)?.[1] ?? null);
   await until('the other machines do all work', async () => {
     const { homes = [], servers } = await witness.status();
     const leads = servers.some(
-      one => one.isLeader && (one.name === aside?.name || one.state === 'slow'),
+      one => one.isLeader && (nodeOf(one.name) === aside?.name || one.state === 'slow'),
     );
     return !leads && homes.every(({ node, state }) => state === 'serving' && node !== aside?.name);
   });
@@ -44,17 +87,17 @@ async function reaction(site: Site, fault: Fault, witness: Machine): Promise<Mac
 }
 
 async function sickRun(site: Site, fault: Fault, role: (typeof roles)[number]): Promise<void> {
-  mountVolumes(site);
   const load = await startLoad(site);
   const first = await site.healthy();
   const leader = await until('another machine leads logs', async () => {
     const { servers } = await first.status();
-    return site.named(servers.find(one => one.isLeader && one.name !== first.name)!.name);
+    const leaders = servers.filter(({ isLeader }) => isLeader).map(({ name }) => nodeOf(name));
+    return site.others(first).find(({ name }) => leaders.includes(name));
   });
   const victim = role === 'leader' ? leader : first;
   const witness = role === 'leader' ? first : leader;
   const peer = site.others(victim).find(one => one !== witness)!;
-  const history = new History(site, await shareMapAt(first, 3), [witness], 200);
+  const history = new History(site, await shareMapAt(first, homeCount), [witness], 200);
   await history.subscribe();
   const startMs = clock.monotonicMs();
   const mend = await fault.start(victim, peer);
@@ -63,7 +106,8 @@ async function sickRun(site: Site, fault: Fault, role: (typeof roles)[number]): 
   const watch = async (): Promise<void> => {
     const aside = await within(30, 'moved', reaction(site, fault, witness));
     ok(aside !== witness, 'a healthy machine is set aside');
-    if (aside !== undefined) await expectOpen(aside, false);
+    if (fault.keepsPorts) equal((await victim.get('/readyz')).status, 503);
+    else if (aside !== undefined) await expectOpen(aside, false);
     load.enterAt([peer, witness].filter(one => one !== aside));
     await sleep(clock, afterMs);
   };
@@ -74,9 +118,12 @@ async function sickRun(site: Site, fault: Fault, role: (typeof roles)[number]): 
   await load.settle();
   await mend();
   if (process.env.UNTIL_MENDED === 'no') return;
-  // A log server whose writes have failed needs a restart.
-  if (fault === faults['read-only-disk']) await victim.server.stop();
-  await site.start();
+  if (hasSeparateNats && fault === faults['read-only-disk']) {
+    // A log server whose writes have failed needs a restart.
+    await victim.server.stop();
+    victim.server.start();
+  }
+  await site.healthy();
   for (const machine of site.machines) await site.served(machine);
 }
 
@@ -99,6 +146,24 @@ export const sickTrials: Trials = {
       roles.map(role => [`sick-${role}-${name}`, (site: Site) => sickRun(site, fault, role)]),
     ),
   ),
+
+  /** A machine whose log server is off must notice by itself that the quorum needs it. */
+  async 'sick-and-needed'(site) {
+    const load = await startLoad(site);
+    const witness = await site.healthy();
+    const [victim, other] = site.others(witness);
+    load.faults.cycle += 1;
+    const mend = await faults['flapping-machine'].start(victim, other);
+    await until('its log server is off', () => /stopping the log server/.test(victim.node.output));
+    await mend();
+    await site.problem(victim, RegExp(`log server nats://${victim.host}:\\d+ is down`));
+    await site.served(witness);
+    other.plug(false);
+    load.enterAt([witness]);
+    await within(40, 'clients were served again', load.flows());
+    await expectOpen(victim, true);
+    await load.settle();
+  },
 
   /** `BUSY_LOOPS` programs take the CPU from all machines alike, for `MINUTES`. */
   async 'overload-of-all'(site) {
