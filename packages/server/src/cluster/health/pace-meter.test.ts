@@ -39,3 +39,13 @@ test('CPU time from more than ten seconds ago does not count', async () => {
     await Promise.all([meter.sleep(1000, new AbortController().signal), clock.advance(1000)]);
   deepEqual(meter.pace.cpuMs, 0);
 });
+
+test('a loop with short pauses is found late after some seconds, and not after five pauses', async () => {
+  const clock = new VirtualClock();
+  const machine = Object.assign(new MachineCondition(clock), { timerLagMs: 400 });
+  const meter = new PaceMeter(machine.clock, () => 0);
+  let passedMs = 0;
+  for (; !meter.pace.isLate && passedMs < 60_000; passedMs += 500)
+    await Promise.all([meter.sleep(100), clock.advance(500)]);
+  deepEqual(passedMs, 7_500);
+});

@@ -3,6 +3,7 @@ import { type Clock, sleep } from '@godwit/runtime';
 import type { ThreadPace } from '../membership/node-health.ts';
 
 const samplesKept = 10;
+const sampleMs = 900;
 /** A thread is late if half of its timers are this late, or three of ten are ten times as late. */
 const lateMs = 150;
 const punctualMs = 25;
@@ -34,10 +35,11 @@ export class PaceMeter {
     this.#last = { atMs: clock.monotonicMs(), cpuMs: readCpuMs() };
   }
 
-  /** Sleeps, and takes a sample. Use it once a second, for the pause of a loop that runs anyway. */
+  /** Sleeps, and takes a sample about once a second. Use it for the pause of a loop that runs anyway. */
   async sleep(delayMs: number, signal?: AbortSignal): Promise<void> {
     const dueMs = this.#clock.monotonicMs() + delayMs;
     await sleep(this.#clock, delayMs, signal);
+    if (dueMs - this.#last.atMs < sampleMs) return;
     const now = { atMs: this.#clock.monotonicMs(), cpuMs: this.#readCpuMs() };
     const sample = {
       lateMs: now.atMs - dueMs,

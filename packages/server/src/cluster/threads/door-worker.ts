@@ -1,6 +1,6 @@
 /** The entry of a node's door thread. It has a link of its own to each home of the cluster. */
 import { workerData } from 'node:worker_threads';
-import { systemClock as clock, sleep } from '@godwit/runtime';
+import { systemClock as clock } from '@godwit/runtime';
 import type { ByteStream } from '@godwit/transport';
 import type { ClusterConfig } from '../../config/cluster-config.ts';
 import { type DoorOwner, type DoorPort, DoorThread } from '../../threads/door-thread.ts';
@@ -47,9 +47,9 @@ export class NodeDoor extends DoorThread<DoorOwner & DoorNode> {
 
   async keepReporting(): Promise<void> {
     const meter = new PaceMeter(clock);
-    for (let isNewSecond = true; ; isNewSecond = !isNewSecond) {
+    for (;;) {
       this.main.tell('setState', this.#links.carried, meter.pace);
-      await (isNewSecond ? meter.sleep(reportMs) : sleep(clock, reportMs));
+      await meter.sleep(reportMs);
     }
   }
 

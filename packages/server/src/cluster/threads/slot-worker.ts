@@ -128,7 +128,7 @@ export class SlotWorker {
       if (isNewSecond) this.#node.memory.measure();
       this.update({});
       this.#report(isNewSecond);
-      await (isNewSecond ? this.#meter.sleep(stepMs, signal) : sleep(clock, stepMs, signal));
+      await this.#meter.sleep(stepMs, signal);
     }
   }
 
