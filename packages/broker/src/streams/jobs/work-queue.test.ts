@@ -7,6 +7,7 @@ import { type DurableWorld, durableWorld } from '../../testing/durable-world.ts'
 import { answer, asked, fedAt } from '../../testing/feed-clients.ts';
 import { numbers, published, textsAt } from '../../testing/mesh-clients.ts';
 import type { QueueOptions } from '../stream-options.ts';
+import { StreamsHome } from '../streams-home.ts';
 
 const refused = ReasonCode.unspecifiedError;
 
@@ -165,6 +166,17 @@ test('a broker that closes makes no dead letter of the jobs that its workers hav
   await Promise.all([world.broker.close(), world.clock.advance(60_000)]);
   const after = await world.crash();
   assert.deepEqual([info(after).waitingMessages, info(after).deadLetters], [1, 0]);
+});
+
+test("a broker that closes waits for its workers' answers to be stored, but not for ever", async t => {
+  const world = await start();
+  t.mock.method(StreamsHome.prototype, 'flush', () => new Promise(() => {}));
+  const stop = t.mock.method(world.engine, 'stop');
+  const closed = world.broker.close();
+  await world.clock.advance(world.broker.limits.closeGraceMs - 1);
+  assert.equal(stop.mock.callCount(), 0);
+  await Promise.all([closed, world.clock.advance(60_000)]);
+  assert.equal(stop.mock.callCount(), 1);
 });
 
 test('a worker that comes long after the last one has left gets its job at once', async () => {
