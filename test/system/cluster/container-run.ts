@@ -3,27 +3,19 @@
  * variables and files. Folders stand in for volumes. A program for `runIsolated`.
  */
 import { doesNotMatch, equal, match } from 'node:assert/strict';
-import { execFileSync } from 'node:child_process';
-import {
-  appendFileSync,
-  mkdirSync,
-  readFileSync,
-  rmSync,
-  symlinkSync,
-  writeFileSync,
-} from 'node:fs';
-import { dirname, join } from 'node:path';
+import { appendFileSync, readFileSync, rmSync } from 'node:fs';
 import { connectAsync } from 'mqtt';
-import { launcher, type Machine, Service } from './machine.ts';
+import {
+  type Container,
+  commandLine,
+  localize,
+  prepareSite,
+  startNameServer,
+  writeFiles,
+} from './container.ts';
+import { type Machine, Service } from './machine.ts';
 import { balancerHost } from './operator.ts';
 import { Site, until } from './site.ts';
-
-/** `{podIP}` in a variable stands for the machine's current address. */
-export interface Container {
-  readonly command: readonly string[];
-  readonly env: Readonly<Record<string, string>>;
-  readonly hostName: string;
-}
 
 export interface Deployment {
   /** Texts by their path in the containers. */
@@ -41,24 +33,6 @@ export interface Deployment {
 const deployment: Deployment = JSON.parse(readFileSync(process.argv[2], 'utf8'));
 const site = await Site.create();
 const [a, b] = site.machines;
-const shared = dirname(a.folder);
-
-/** Turns the paths of a container into those of a machine. All machines share the certificates. */
-function localize({ folder, host }: Machine, text: string): string {
-  return text
-    .replace(
-      /\/(etc\/godwit(-nodes)?|var\/lib\/|dev\/shm\/)/g,
-      (path, _, isShared) => (isShared ? shared : folder) + path,
-    )
-    .replaceAll('{podIP}', host);
-}
-
-function commandLine(machine: Machine, { command, env }: Container): string[] {
-  const variables = Object.entries(env).map(pair => pair.join('='));
-  const path = `PATH=${shared}:${dirname(process.execPath)}:${process.env.PATH}`;
-  const own = [...variables, ...command].map(text => localize(machine, text));
-  return ['env', path, 'NODE_OPTIONS=--conditions=godwit-source', ...own];
-}
 
 /** Like `kubectl exec` in the first node's container. Rejects unless the command succeeds. */
 async function exec(...command: string[]): Promise<string> {
@@ -66,22 +40,6 @@ async function exec(...command: string[]): Promise<string> {
   service.start();
   equal(await service.exited, 0, service.output);
   return service.output;
-}
-
-function writeFiles(): void {
-  symlinkSync(launcher, join(shared, 'godwit'));
-  symlinkSync(process.env.NATS_SERVER!, join(shared, 'nats-server'));
-  for (const machine of site.machines) {
-    for (const folder of ['/etc/godwit', '/etc/godwit-nodes', '/dev/shm/']) {
-      mkdirSync(localize(machine, folder), { recursive: true });
-    }
-    for (const [path, text] of Object.entries(deployment.files)) {
-      writeFileSync(localize(machine, path), localize(machine, text));
-    }
-  }
-  // The mount is private to the namespaces of this run.
-  writeFileSync(join(shared, 'resolv.conf'), `nameserver ${balancerHost}\n`);
-  execFileSync('mount', ['-n', '--bind', join(shared, 'resolv.conf'), '/etc/resolv.conf']);
 }
 
 let nameServer: Service | undefined;
@@ -101,18 +59,7 @@ async function recreate(machines: readonly Machine[]): Promise<void> {
       `--host-record=${node.hostName},${(server ?? node).hostName},${site.machines[at].host}`,
   );
   await nameServer?.stop();
-  nameServer = new Service([
-    'dnsmasq',
-    '-d',
-    '-C',
-    '/dev/null',
-    '-R',
-    '-h',
-    '--local=/#/',
-    ...records,
-  ]);
-  nameServer.start();
-  await until('names resolve', () => nameServer?.output.includes('started'));
+  nameServer = await startNameServer(...records);
   for (const machine of machines) {
     for (const role of ['node', 'server'] as const) {
       const container = deployment.machines[site.machines.indexOf(machine)][role];
@@ -140,7 +87,8 @@ async function emptyFirstVolume(): Promise<void> {
 
 try {
   const { setup, balancer, serverProbe, access } = deployment;
-  writeFiles();
+  prepareSite(site);
+  for (const machine of site.machines) writeFiles(machine, deployment.files);
   if (setup) await exec(...setup.command);
   if (balancer) new Service(commandLine(a, balancer)).start();
   await recreate(site.machines);

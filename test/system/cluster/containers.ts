@@ -10,41 +10,11 @@ import { chartFolder } from '../../../tools/distribution/chart.ts';
 import { condaPrograms, debianProgram } from '../../support/install.ts';
 import { startControlPlane } from '../install/control-plane.ts';
 import { root, Shell } from '../install/shell.ts';
-import type { Container, Deployment } from './container-run.ts';
+import { type Container, containerOf, type Pod } from './container.ts';
+import type { Deployment } from './container-run.ts';
 import { runIsolated } from './isolated.ts';
 import { guideBlocks } from './operator.ts';
 import { runService } from './service-run.ts';
-
-interface Pod {
-  metadata: { name: string };
-  spec: {
-    subdomain: string;
-    containers: {
-      command?: string[];
-      args?: string[];
-      env: { name: string; value?: string; valueFrom?: { fieldRef: { fieldPath: string } } }[];
-      startupProbe: { exec: { command: string[] } };
-    }[];
-  };
-}
-
-/** Fills in fields and variables as a kubelet does. */
-function containerOf({ metadata, spec }: Pod, index: number): Container {
-  const { command = ['godwit'], args = [], env: variables } = spec.containers[index];
-  const fields: Record<string, string> = {
-    'metadata.name': metadata.name,
-    'spec.nodeName': `host-of-${metadata.name}`,
-    'status.podIP': '{podIP}',
-  };
-  const env: Record<string, string> = {};
-  const expand = (text: string): string =>
-    text.replace(/\$\$|\$\((\w+)\)/g, (_, name) => (name ? env[name] : '$'));
-  for (const { name, value = '', valueFrom } of variables) {
-    env[name] = valueFrom ? fields[valueFrom.fieldRef.fieldPath] : expand(value);
-  }
-  const hostName = `${metadata.name}.${spec.subdomain}.default.svc`;
-  return { command: [...command, ...args].map(expand), env, hostName };
-}
 
 function filesIn(
   folder: string,
