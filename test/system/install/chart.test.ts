@@ -247,6 +247,7 @@ suite('a cluster', () => {
     );
     equal(await get('service/plant', '.spec.publishNotReadyAddresses'), '');
     equal(await get('pdb/plant', '.spec.maxUnavailable'), '1');
+    equal(await get('sts/plant', `${container}.readinessProbe.periodSeconds`), '3');
   });
 
   test('forms although a failed command has left an empty token', async t => {

@@ -95,6 +95,10 @@ spec:
           {{- if .Values.ports.admin }}
           readinessProbe:
             httpGet: { path: /readyz, port: admin }
+            {{- if $isCluster }}
+            # Until three probes have failed, the Service sends clients to a node that has closed its ports.
+            periodSeconds: 3
+            {{- end }}
             timeoutSeconds: 10
           {{- else if $isCluster }}
           # A node closes its client ports while it drains or has no home.
