@@ -13,15 +13,30 @@ export interface Container {
   readonly hostName: string;
 }
 
+export interface Probe {
+  exec?: { command: string[] };
+  httpGet?: { path: string; port: string };
+  tcpSocket?: { port: number };
+  initialDelaySeconds?: number;
+  periodSeconds: number;
+  timeoutSeconds: number;
+  failureThreshold: number;
+}
+
 export interface Pod {
-  metadata: { name: string };
+  metadata: { name: string; uid: string; deletionTimestamp?: string };
   spec: {
     subdomain: string;
+    nodeName?: string;
+    terminationGracePeriodSeconds: number;
     containers: {
       command?: string[];
       args?: string[];
       env: { name: string; value?: string; valueFrom?: { fieldRef: { fieldPath: string } } }[];
-      startupProbe: { exec: { command: string[] } };
+      ports: { name: string; containerPort: number }[];
+      startupProbe: Probe;
+      livenessProbe: Probe;
+      readinessProbe: Probe;
     }[];
   };
 }

@@ -54,7 +54,7 @@ async function installChart(): Promise<Deployment> {
     },
     machines: pods.map(pod => ({ node: containerOf(pod, 0), server: containerOf(pod, 1) })),
     access: '',
-    serverProbe: pods[0].spec.containers[1].startupProbe.exec.command,
+    serverProbe: pods[0].spec.containers[1].startupProbe.exec?.command,
     reloadsCertificates: true,
   };
 }
@@ -117,7 +117,18 @@ suite('a cluster in containers', { concurrency: 2, skip, timeout: 900_000 }, () 
   }
 });
 
-const needsRoot = skip || (process.getuid?.() !== 0 && 'overlays need root');
+const needsRoot = skip || (process.getuid?.() !== 0 && 'mounts need root');
+
+suite('a pod that is set aside', { skip: needsRoot }, () => {
+  for (const name of ['first-pod', 'last-pod', 'max-unavailable', 'broken-disks']) {
+    test(name, { timeout: 900_000 }, async () => {
+      debianProgram('dnsmasq', 'dnsmasq-base');
+      debianProgram('strace');
+      const program = join(import.meta.dirname, 'sick-pod-run.ts');
+      equal(await runIsolated(program, [name], text => process.stdout.write(text)), 0);
+    });
+  }
+});
 
 test("the package's service founds, leaves and joins a cluster", { skip: needsRoot }, async t => {
   await runService(new Fixture(t).folder);

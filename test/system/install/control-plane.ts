@@ -26,8 +26,16 @@ interface RealNode {
   readonly disks: readonly string[];
 }
 
-/** Resolves to a shell whose `kubectl` and `helm` use the new cluster. `fixture` stops it. */
-export async function startControlPlane(fixture: Fixture, node?: RealNode): Promise<Shell> {
+/**
+ * Resolves to a shell whose `kubectl` and `helm` use the new cluster. `fixture` stops it.
+ * @param gates further feature gates to turn on
+ */
+export async function startControlPlane(
+  fixture: Fixture,
+  node?: RealNode,
+  gates: readonly string[] = [],
+): Promise<Shell> {
+  const featureGates = ['PodTopologyLabelsAdmission', ...gates].map(name => `${name}=true`).join();
   const address = node?.address ?? '127.0.0.1';
   const { folder } = fixture;
   const kubeconfig = join(folder, 'kubeconfig');
@@ -53,7 +61,7 @@ export async function startControlPlane(fixture: Fixture, node?: RealNode): Prom
     'secure-port': port,
     'service-cluster-ip-range': '203.0.113.0/24',
     'kubelet-preferred-address-types': 'InternalIP',
-    'feature-gates': 'PodTopologyLabelsAdmission=true',
+    'feature-gates': featureGates,
     'cert-dir': '.',
     'token-auth-file': 'tokens.csv',
     'endpoint-reconciler-type': 'none',
@@ -68,7 +76,8 @@ export async function startControlPlane(fixture: Fixture, node?: RealNode): Prom
   start('kube-controller-manager', {
     ...client,
     controllers:
-      'statefulset,garbagecollector,persistentvolume-binder,pvc-protection,endpointslice',
+      'statefulset,garbagecollector,persistentvolume-binder,pvc-protection,endpointslice,disruption',
+    'feature-gates': featureGates,
     'flex-volume-plugin-dir': 'plugins',
   });
   shell.write('hardware.json', { apiVersion: 'v1', kind: 'List', items: hardware(node) });
