@@ -10,8 +10,8 @@ import { chartFolder } from '../../../tools/distribution/chart.ts';
 import { condaPrograms, debianProgram } from '../../support/install.ts';
 import { startControlPlane } from '../install/control-plane.ts';
 import { root, Shell } from '../install/shell.ts';
-import { type Container, containerOf, type Pod } from './container.ts';
-import type { Deployment } from './container-run.ts';
+import { type Container, containerOf, type Pod } from './containers/container.ts';
+import type { Deployment } from './containers/container-run.ts';
 import { runIsolated } from './isolated.ts';
 import { guideBlocks } from './operator.ts';
 import { runService } from './service-run.ts';
@@ -111,7 +111,7 @@ suite('a cluster in containers', { concurrency: 2, skip, timeout: 900_000 }, () 
       const file = join(folder, 'deployment.json');
       writeFileSync(file, JSON.stringify(await deploy()));
       const output: string[] = [];
-      const program = join(import.meta.dirname, 'container-run.ts');
+      const program = join(import.meta.dirname, 'containers/container-run.ts');
       equal(await runIsolated(program, [file], text => output.push(text)), 0, output.join(''));
     });
   }
@@ -124,7 +124,7 @@ suite('a pod that is set aside', { skip: needsRoot }, () => {
     test(name, { timeout: 900_000 }, async () => {
       debianProgram('dnsmasq', 'dnsmasq-base');
       debianProgram('strace');
-      const program = join(import.meta.dirname, 'sick-pod-run.ts');
+      const program = join(import.meta.dirname, 'containers/sick-pod-run.ts');
       equal(await runIsolated(program, [name], text => process.stdout.write(text)), 0);
     });
   }

@@ -6,13 +6,13 @@ import { deepEqual, equal, match, ok, rejects } from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { statfsSync } from 'node:fs';
 import { systemClock as clock, sleep } from '@godwit/runtime';
-import { chartFolder } from '../../../tools/distribution/chart.ts';
-import { startControlPlane } from '../install/control-plane.ts';
+import { chartFolder } from '../../../../tools/distribution/chart.ts';
+import { startControlPlane } from '../../install/control-plane.ts';
+import { type Machine, token } from '../machine.ts';
+import { faults } from '../sick-faults.ts';
+import { clientOf, Site, until } from '../site.ts';
 import { writeFiles } from './container.ts';
 import { endpointsOf, ImitatedKubelet, resizeVolume, say, volumeOf } from './imitated-kubelet.ts';
-import { type Machine, token } from './machine.ts';
-import { faults } from './sick-faults.ts';
-import { clientOf, Site, until } from './site.ts';
 
 /** Longer than `minReadySeconds`, and than the age at which a heartbeat fails the liveness probe. */
 const watchMs = 35_000;

@@ -2,9 +2,9 @@
 import { execFileSync } from 'node:child_process';
 import { mkdirSync, symlinkSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { conditionsOf, launcher, type Machine, Service } from './machine.ts';
-import { balancerHost } from './operator.ts';
-import { type Site, until } from './site.ts';
+import { conditionsOf, launcher, type Machine, Service } from '../machine.ts';
+import { balancerHost } from '../operator.ts';
+import { type Site, until } from '../site.ts';
 
 /** `{podIP}` in a variable stands for the machine's current address. */
 export interface Container {

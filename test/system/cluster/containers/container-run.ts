@@ -5,6 +5,9 @@
 import { doesNotMatch, equal, match } from 'node:assert/strict';
 import { appendFileSync, readFileSync, rmSync } from 'node:fs';
 import { connectAsync } from 'mqtt';
+import { type Machine, Service } from '../machine.ts';
+import { balancerHost } from '../operator.ts';
+import { Site, until } from '../site.ts';
 import {
   type Container,
   commandLine,
@@ -13,9 +16,6 @@ import {
   startNameServer,
   writeFiles,
 } from './container.ts';
-import { type Machine, Service } from './machine.ts';
-import { balancerHost } from './operator.ts';
-import { Site, until } from './site.ts';
 
 export interface Deployment {
   /** Texts by their path in the containers. */

@@ -9,7 +9,9 @@ import { once } from 'node:events';
 import { mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { connect } from 'node:net';
 import { systemClock as clock, sleep } from '@godwit/runtime';
-import type { Shell } from '../install/shell.ts';
+import type { Shell } from '../../install/shell.ts';
+import type { Machine } from '../machine.ts';
+import { type Site, until } from '../site.ts';
 import {
   commandLine,
   containerOf,
@@ -20,8 +22,6 @@ import {
   startNameServer,
   writeFiles,
 } from './container.ts';
-import type { Machine } from './machine.ts';
-import { type Site, until } from './site.ts';
 
 const core = 'api/v1/namespaces/default';
 const slices = 'apis/discovery.k8s.io/v1/namespaces/default/endpointslices';
