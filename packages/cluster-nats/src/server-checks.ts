@@ -22,6 +22,8 @@ export interface ServerStorage {
   readonly id: string;
   /** Bytes that the server can still store. */
   readonly roomBytes: number;
+  /** Bytes that the server may store in all. */
+  readonly bytesMax?: number;
   /** Each continues the sentence "The log server …". */
   readonly faults: readonly string[];
   /** The number of servers that vote on changes of streams, and the names of the absent ones. */
@@ -91,7 +93,13 @@ export async function inspectServer(monitor: string, isLocal: boolean): Promise<
   const freeBytes = isLocal ? await usableBytes(folder) : Number.POSITIVE_INFINITY;
   const { cluster_size: count = 0, replicas = [] } = jsz.meta_cluster ?? {};
   const members = { count, absent: replicas.filter(isAbsent).map(nameOf) };
-  return { id, faults, members, roomBytes: Math.max(0, Math.min(bytesMax - storage, freeBytes)) };
+  return {
+    id,
+    faults,
+    members,
+    bytesMax,
+    roomBytes: Math.max(0, Math.min(bytesMax - storage, freeBytes)),
+  };
 }
 
 function nameOf({ name, peer }: PeerInfo): string {

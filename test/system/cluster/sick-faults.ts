@@ -27,13 +27,13 @@ const writes = `${syncs},pwrite64,pwritev`;
 const badLink = /is set aside because its links? to/;
 
 /** Gives a folder a file system of its own, in memory. */
-export function mountVolume(site: Site, path: string): void {
+export function mountVolume(site: Site, path: string, bytes: number = volumeBytes): void {
   mkdirSync(path);
-  execFileSync('mount', ['-t', 'tmpfs', '-o', `size=${volumeBytes},mode=700`, 'none', path]);
+  execFileSync('mount', ['-t', 'tmpfs', '-o', `size=${bytes},mode=700`, 'none', path]);
   site.defer(() => site.powerOff().then(() => execFileSync('umount', ['--lazy', path])));
 }
 
-function leaveFree(machine: Machine, freeBytes: number): void {
+export function leaveFree(machine: Machine, freeBytes: number): void {
   for (const path of [machine.path('data'), machine.path('nats')].filter(existsSync)) {
     const { blocks, bfree, bsize } = statfsSync(path);
     execFileSync('mount', ['-o', `remount,size=${(blocks - bfree) * bsize + freeBytes}`, path]);

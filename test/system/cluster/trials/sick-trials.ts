@@ -10,7 +10,7 @@ import { HomesLoad } from '../homes-load.ts';
 import { balanced, configure, shareMapAt } from '../homes-site.ts';
 import { type Machine, threadCount, token } from '../machine.ts';
 import { expectOpen } from '../operator.ts';
-import { type Fault, faults, mountVolume } from '../sick-faults.ts';
+import { type Fault, faults, leaveFree, mountVolume } from '../sick-faults.ts';
 import { type Site, until } from '../site.ts';
 import { type Trials, within } from '../trial.ts';
 
@@ -33,10 +33,10 @@ tokens = [{ name = "test", file = "token", scopes = ["metrics", "read", "write"]
 `;
 
 /** Replaces the site's machines by three that form a cluster with the commands of the manual. */
-async function formCluster(site: Site): Promise<void> {
+async function formCluster(site: Site, volumeBytes?: number): Promise<void> {
   const fleet = new Fleet(site);
   site.machines = [await fleet.add('m1'), await fleet.add('m2'), await fleet.add('m3')];
-  for (const machine of site.machines) mountVolume(site, machine.path('data'));
+  for (const machine of site.machines) mountVolume(site, machine.path('data'), volumeBytes);
   const [first, second, third] = site.machines;
   writeFileSync(first.path('token'), token);
   writeFileSync(first.path('godwit.toml'), settings);
@@ -146,6 +146,16 @@ export const sickTrials: Trials = {
       roles.map(role => [`sick-${role}-${name}`, (site: Site) => sickRun(site, fault, role)]),
     ),
   ),
+
+  /** Volumes that are just large enough for three homes can still be told from a full one. */
+  async 'sick-small-volumes'(site) {
+    await formCluster(site, 3.25 * 1024 ** 3);
+    const witness = await site.healthy();
+    const [victim] = site.others(witness);
+    leaveFree(victim, 8e8);
+    ok((await reaction(site, faults['full-disk'], witness)) === victim);
+    await site.served(witness);
+  },
 
   /** A machine whose log server is off must notice by itself that the quorum needs it. */
   async 'sick-and-needed'(site) {

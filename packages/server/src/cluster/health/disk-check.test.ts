@@ -5,7 +5,7 @@ import { sleep, systemClock } from '@godwit/runtime';
 import { until, VirtualClock } from '@godwit/testkit';
 import { Fixture } from '@godwit/testkit/fixture';
 import { DiskCheck, diskOf } from './disk-check.ts';
-import { isAlmostFull } from './disk-room.ts';
+import { isAlmostFull, neededRoom } from './disk-room.ts';
 
 test('the check of a real disk leaves no file, not even that of a crashed process', async t => {
   const fixture = new Fixture(t);
@@ -70,3 +70,6 @@ test('a machine warns well before the homes lack room, but not of a disk that is
     equal(isAlmostFull(space, roomGb * 1e9, 1e9), isLow, `${freeGb} of ${totalGb} GB`);
   }
 });
+
+test('the homes need 400 MB each, but at most a third of a small log server', () =>
+  deepEqual([neededRoom(3, 9e9), neededRoom(3, 1.2e9)], [1.2e9, 4e8]));

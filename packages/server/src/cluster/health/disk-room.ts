@@ -2,11 +2,16 @@
 import type { DiskSpace } from './disk-check.ts';
 
 /** A home reserves up to this much on each of its log servers, and refuses messages without it. */
-export const roomPerHomeBytes = 400e6;
+const roomPerHomeBytes = 400e6;
 /** A machine warns, or stays set aside, until it has this many times the room that the homes need. */
 export const roomMargin = 1.25;
 /** A machine warns a fifth of its disk before the homes lack room, but at most this much before. */
 const warningBytesMax = 8 * 1024 ** 3;
+
+/** Homes with little traffic reserve far less, so a small log server must not count as full while it is empty. */
+export function neededRoom(homes: number, serverBytesMax: number): number {
+  return Math.min(homes * roomPerHomeBytes, serverBytesMax / 3);
+}
 
 /**
  * @param roomBytes the bytes that the machine's log server can still store; undefined if unknown

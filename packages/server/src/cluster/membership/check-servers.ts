@@ -11,6 +11,8 @@ export interface ServersCheck {
   readonly goneMembers: string | null;
   /** Free bytes by the server's id. */
   readonly rooms: Readonly<Record<string, number>>;
+  /** The bytes that the smallest of the checked servers may store; undefined if none has answered. */
+  readonly bytesMax: number | undefined;
 }
 
 export async function checkServers(
@@ -19,6 +21,7 @@ export async function checkServers(
 ): Promise<ServersCheck> {
   const faults = [...logs.faults];
   const rooms: Record<string, number> = {};
+  let bytesMax: number | undefined;
   let goneMembers: string | null = null;
   const connected = (): string => logs.servers.map(({ id, error }) => error ?? id).join();
   const before = connected();
@@ -29,6 +32,7 @@ export async function checkServers(
       if (server === undefined) throw new Error('it belongs to none of cluster.servers');
       goneMembers ??= goneMembersOf(storage, logs.servers);
       rooms[server.id] = storage.roomBytes;
+      bytesMax = Math.min(bytesMax ?? Number.POSITIVE_INFINITY, storage.bytesMax!);
       faults.push(...storage.faults.map(fault => `the log server ${server.url} ${fault}`));
     } catch (error) {
       // While a log server is down, the silent monitoring port is probably its own.
@@ -39,7 +43,7 @@ export async function checkServers(
       );
     }
   }
-  return { faults, goneMembers, rooms };
+  return { faults, goneMembers, rooms, bytesMax };
 }
 
 function goneMembersOf({ members }: ServerStorage, servers: readonly ServerState[]): string | null {

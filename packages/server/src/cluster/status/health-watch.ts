@@ -7,7 +7,7 @@ import type { NodeParts } from '../failover/node-parts.ts';
 import { AsideJudge, type JudgeFacts } from '../health/aside-judge.ts';
 import { hasQuorumWithout } from '../health/aside-obstacle.ts';
 import { type CheckedDisk, DiskCheck, diskOf } from '../health/disk-check.ts';
-import { isAlmostFull, roomPerHomeBytes } from '../health/disk-room.ts';
+import { isAlmostFull, neededRoom } from '../health/disk-room.ts';
 import { LogServerPause, stopsLogServer } from '../health/log-server-pause.ts';
 import { PaceMeter } from '../health/pace-meter.ts';
 import { PeerHistory } from '../health/peer-history.ts';
@@ -31,6 +31,8 @@ export interface HealthOptions {
 export class HealthWatch {
   /** Undefined until the first call of `measure`. */
   health: NodeHealth | undefined;
+  /** The bytes that the log server of this machine may store. */
+  serverBytesMax: number = Number.POSITIVE_INFINITY;
   readonly disk: DiskCheck;
   readonly meter: PaceMeter;
   readonly #parts: NodeParts;
@@ -122,7 +124,7 @@ export class HealthWatch {
 
   get #neededBytes(): number {
     const { length } = this.#homes.map.homes;
-    return roomPerHomeBytes * (this.#parts.machines?.homesPerServer(length) ?? length);
+    return neededRoom(this.#parts.machines?.homesPerServer(length) ?? length, this.serverBytesMax);
   }
 
   /** The log server that has this node's name, or that is the only one on this node's host. */

@@ -168,8 +168,9 @@ export class Reporter {
 
   async #checkServers(): Promise<void> {
     const { cluster, logs, alarms } = this.#parts;
-    const { faults, goneMembers, rooms } = await checkServers(cluster, logs);
+    const { faults, goneMembers, rooms, bytesMax } = await checkServers(cluster, logs);
     this.#rooms = rooms;
+    if (bytesMax !== undefined) this.#health.serverBytesMax = bytesMax;
     // A cluster that runs its own log servers removes the ones that are gone.
     if (this.#parts.machines === undefined) alarms.setError('members', goneMembers);
     // A starting node refuses instead.
