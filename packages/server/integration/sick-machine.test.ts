@@ -1,6 +1,8 @@
 /** The table of faults, on real nodes in virtual time. The trials `sick-…` run it on real machines. */
 import { deepEqual, equal, match, ok } from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
+import { sleep } from '@godwit/runtime';
+import { HomeLease } from '@godwit/storage-local/replicated';
 import { isLongRun, SeededRandom } from '@godwit/testkit';
 import type { ByteStream } from '@godwit/transport';
 import { LinkPort } from '../src/cluster/door/link-port.ts';
@@ -246,3 +248,25 @@ test('a machine starts its log server again when the others have no quorum witho
   equal(cluster.pausing.size, 0);
   await cluster.connect(home, 'device', { isStored: true });
 });
+
+for (const [fault, fields, isReplaced] of [
+  ['a starved node', { timerLagMs: 400 }, true],
+  ['a node with a full disk', { freeBytes: 5e8 }, false],
+] as const) {
+  test(`${fault} ${isReplaced ? 'loses' : 'keeps'} a home whose handover takes long`, async t => {
+    await using cluster = new Machines(settings);
+    await cluster.start(t);
+    const victim = cluster.status.homes![1].node!;
+    const { release } = HomeLease.prototype;
+    const errors: (string | undefined)[] = [];
+    const slowly = async function (this: HomeLease): Promise<void> {
+      await sleep(cluster.clock, 5_000);
+      errors.push(this.error?.message);
+      return release.call(this);
+    };
+    t.mock.method(HomeLease.prototype, 'release', slowly, { times: 1 });
+    Object.assign(cluster.condition(victim), fields);
+    await cluster.until(() => errors.length > 0);
+    deepEqual(errors, [isReplaced ? 'this node is too slow to hand the home over' : undefined]);
+  });
+}

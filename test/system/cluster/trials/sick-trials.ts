@@ -152,7 +152,7 @@ export const sickTrials: Trials = {
     await formCluster(site, 3.25 * 1024 ** 3);
     const witness = await site.healthy();
     const [victim] = site.others(witness);
-    leaveFree(victim, 8e8);
+    leaveFree(victim, 4e8);
     ok((await reaction(site, faults['full-disk'], witness)) === victim);
     await site.served(witness);
   },

@@ -2,6 +2,7 @@
 
 import type { AdminHandler, Alarm } from '@godwit/admin';
 import { sleep } from '@godwit/runtime';
+import { EngineError } from '@godwit/storage';
 import type {
   CopyPosition,
   DiskCopy,
@@ -28,6 +29,8 @@ import type { HomeParts } from './node-parts.ts';
 import { Resizer } from './resizer.ts';
 
 const tendMs = 1_000;
+/** A node that is set aside as starved gives an orderly handover this long. A takeover is quicker. */
+const starvedHandOverMs = 4_000;
 const entrancesMax = 4_096;
 
 export class HomeTerm implements HomeRoute {
@@ -100,6 +103,7 @@ export class HomeTerm implements HomeRoute {
 
   /** Stores everything and ends the term, so that another node can take over at once. */
   handOver(): void {
+    if (!this.#isHandingOver) this.#limitStarvedHandOver();
     this.#isHandingOver = true;
     this.#stopped.resolve(null);
   }
@@ -176,6 +180,16 @@ export class HomeTerm implements HomeRoute {
     else if (entrance === peerEntrance || !this.#isServing) stream.destroy();
     else if (entrance === adminEntrance) this.administer(stream, Number(details.port));
     else this.serve(stream, entrance, details, node);
+  }
+
+  #limitStarvedHandOver(): void {
+    const { clock, instance } = this.#parts;
+    const aside = this.#parts.firstRecord()?.aside;
+    if (aside?.instance !== instance || aside.cause !== 'starved') return;
+    const timer = clock.after(starvedHandOverMs, () =>
+      this.#lease.end(new EngineError('io', 'this node is too slow to hand the home over')),
+    );
+    void this.#lease.ended.then(() => timer.cancel());
   }
 
   #setServing(isServing: boolean): void {

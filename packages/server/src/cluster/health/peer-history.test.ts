@@ -32,8 +32,8 @@ function after(seconds: string): PeerHistory {
 for (const [finding, found, notFound] of [
   [
     'lagging',
-    ['l.l.l.l...', 'xxxx'],
-    ['lll', 'lllll....', 'lllll-', 'llll-lll', 'ddddd', 'LLLLLL', `lll${'.'.repeat(17)}l`],
+    ['l.l.l.l...', 'xxxx', 'll-ll'],
+    ['lll', 'lllll....', 'lllll-', 'llll0lll', 'ddddd', 'LLLLLL', `lll${'.'.repeat(17)}l`],
   ],
   [
     'unsteady',

@@ -73,9 +73,11 @@ export class PeerHistory {
       const peer =
         known?.instance === instance ? known : { instance, heardAt: now, returns: [], pings: [] };
       const isBack = peer.heardAt < now - 1;
-      if (isBack && this.#aloneAt < peer.heardAt && !health?.pace.wasBusy)
+      // A bad link loses some reports too, so only this node's own absence clears the pings.
+      const wasCutOff = this.#aloneAt > peer.heardAt;
+      if (isBack && !wasCutOff && !health?.pace.wasBusy)
         peer.returns = [now, ...peer.returns].slice(0, 2);
-      peer.pings = isBack || health?.isServerDown ? [] : withPing(peer.pings, health?.server);
+      peer.pings = wasCutOff || health?.isServerDown ? [] : withPing(peer.pings, health?.server);
       peer.heardAt = now;
       this.#peers.set(node, peer);
     }
