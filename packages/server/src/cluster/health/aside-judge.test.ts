@@ -243,3 +243,9 @@ test('a note names the faults that several machines have had for six seconds', (
   scene.pass(6, health);
   match(scene.judge.note!, /better: a \([^,]+$/);
 });
+
+test('a node that is still starting is not judged', () => {
+  const scene = new Scene();
+  scene.reports = { b: { role: 'starting' } };
+  equal(scene.pass(6, { b: late }), undefined);
+});
