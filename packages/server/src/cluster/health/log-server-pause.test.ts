@@ -4,7 +4,8 @@ import { LogServerPause } from './log-server-pause.ts';
 
 /**
  * Each character is a second. `.`: the node is in service. In the others it is set aside, and `w`: the
- * homes write, `-`: it is cut off, `s`: the homes are silent, `q`: another log server is down too.
+ * homes write, `-`: it is cut off, `s`: the homes are silent, `q`: another log server is down too,
+ * `r`: a home recovers.
  */
 for (const [title, seconds, isOff] of [
   ['in service', '...', false],
@@ -14,6 +15,8 @@ for (const [title, seconds, isOff] of [
   ['waiting for elections', `${'s'.repeat(14)}w${'s'.repeat(14)}`, true],
   ['cut off during an election', 'qqqsss-qqq', true],
   ['needed although the others run', 's'.repeat(15), false],
+  ['waiting for a large home', 'r'.repeat(59), true],
+  ['needed by a home that cannot recover', 'r'.repeat(60), false],
   ['not needed yet', 'wqqqq', true],
   ['needed between its absences', 'qqq---qq', false],
   ['making up the quorum', 'qqqqqwww', false],
@@ -25,7 +28,8 @@ for (const [title, seconds, isOff] of [
       pause.update({
         isHarmful: sign !== '.',
         isConnected: sign !== '-',
-        areHomesWriting: sign === 'w',
+        areHomesWriting: 'wr'.includes(sign),
+        areHomesServing: sign !== 'r',
         haveOthersQuorum: !'-q'.includes(sign),
       }),
     );

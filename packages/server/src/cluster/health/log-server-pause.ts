@@ -1,9 +1,14 @@
 /** Decides whether the log server of a machine that is set aside stays off. */
 
-/** The homes may be silent for an election and a takeover. */
-const silentSecondsMax = 15;
-/** After an absence, a node needs some seconds to reach all log servers again. */
-const shortSecondsMax = 5;
+/** The signs that the others need the log server, each with the seconds for which it may be harmless. */
+const signs: readonly (readonly [(facts: PauseFacts) => boolean, number])[] = [
+  // After an absence, a node needs some seconds to reach all log servers again.
+  [facts => !facts.areHomesWriting && !facts.haveOthersQuorum, 5],
+  // The homes may be silent for an election and a takeover.
+  [facts => !facts.areHomesWriting, 15],
+  // A home stores its record but cannot recover, if only the log of some files lacks a quorum.
+  [facts => !facts.areHomesServing, 60],
+];
 
 export interface PauseFacts {
   /** This node is set aside for a cause that stops its log server. */
@@ -12,6 +17,8 @@ export interface PauseFacts {
   readonly isConnected: boolean;
   /** Each home has just stored its record. */
   readonly areHomesWriting: boolean;
+  /** No home is recovering, or without a node. */
+  readonly areHomesServing: boolean;
   /** Enough other log servers are running to form a quorum. */
   readonly haveOthersQuorum: boolean;
 }
@@ -26,19 +33,18 @@ export function stopsLogServer(fault: { readonly cause: string } | null | undefi
 }
 
 export class LogServerPause {
-  /** For how long this node has seen the homes silent, and the others short of a quorum. */
-  #seconds = { silent: 0, short: 0 };
+  /** For how long this node has seen each sign, not counting the time in which it was cut off. */
+  #seconds: readonly number[] = signs.map(() => 0);
   /** Without a quorum nobody can store that the machine is needed, so the node must notice that itself. */
   #isNeeded = false;
 
   /** Call it once a second. @returns whether the log server should be off */
-  update({ isHarmful, isConnected, areHomesWriting, haveOthersQuorum }: PauseFacts): boolean {
-    const { silent, short } = this.#seconds;
-    if (!isHarmful || areHomesWriting) this.#seconds = { silent: 0, short: 0 };
-    else if (isConnected)
-      this.#seconds = { silent: silent + 1, short: haveOthersQuorum ? 0 : short + 1 };
-    this.#isNeeded ||=
-      this.#seconds.silent >= silentSecondsMax || this.#seconds.short >= shortSecondsMax;
+  update(facts: PauseFacts): boolean {
+    const { isHarmful, isConnected } = facts;
+    this.#seconds = signs.map(([shows], at) =>
+      isHarmful && shows(facts) ? this.#seconds[at] + Number(isConnected) : 0,
+    );
+    this.#isNeeded ||= signs.some(([, secondsMax], at) => this.#seconds[at] >= secondsMax);
     this.#isNeeded &&= isHarmful;
     return isHarmful && !this.#isNeeded;
   }

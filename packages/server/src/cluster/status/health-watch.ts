@@ -118,6 +118,7 @@ export class HealthWatch {
       isHarmful: first.failover.isSetAside && stopsLogServer(facts.record.aside),
       isConnected: facts.servers.some(one => one.name !== own && one.error === null && !one.isLate),
       areHomesWriting: all.every(({ parts }) => parts.watch.isAlive),
+      areHomesServing: facts.records.values().every(record => record?.phase === 'serving'),
       haveOthersQuorum: hasQuorumWithout(own, facts),
     });
   }
