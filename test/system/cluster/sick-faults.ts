@@ -140,7 +140,7 @@ export const faults: Readonly<Record<string, Fault>> = {
     problem: badLink,
   },
   'flapping-machine': {
-    start: victim => repeat(() => unplug(victim), 7_000, 7_000),
+    start: victim => repeat(() => unplug(victim), 6_000, 6_000),
     problem: /is set aside because (it keeps coming and going|its links? to)/,
   },
   'paused-node': { start: ({ node }) => pause(node.pid!), problem: /^node \w+ is down/ },

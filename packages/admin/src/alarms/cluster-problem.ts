@@ -70,8 +70,9 @@ const wordings: { readonly [Code in ClusterProblemCode]: Wording<FieldOf<Code>> 
   },
   'node-set-aside': {
     message: ({ node, description }) => `node ${node} is set aside because ${description}`,
-    nextStep: ({ node, count }) =>
-      `remove the cause; the node returns after ${count} s without a fault, or at once with "godwit ctl undrain --node ${node}"`,
+    nextStep: ({ node, state, count }) =>
+      `${state === 'link' ? 'mend the network or the firewall' : 'remove the cause'}, and stop no other machine; ` +
+      `the node returns after ${count} s without a fault; "godwit ctl undrain --node ${node}" overrules the cluster for an hour`,
   },
   'log-server-down': {
     message: ({ server }) => `the log server ${server} is down`,

@@ -190,7 +190,9 @@ test('a lasting fault is no relapse, and a relapse begins its probation afresh',
   const scene = new Scene();
   scene.pass(60, { b: slow });
   deepEqual([scene.record.returns, scene.judge.note], [undefined, null]);
-  equal(scene.pass(30), undefined);
+  scene.pass(10);
+  equal(scene.judge.note, 'node b has been well for 10 of 30 s');
+  equal(scene.pass(20), undefined);
   scene.pass(6, { b: slow });
   deepEqual([scene.pass(59), scene.pass(1)], ['b', undefined]);
 });

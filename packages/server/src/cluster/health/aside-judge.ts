@@ -31,7 +31,7 @@ export interface JudgeFacts extends ClusterFacts {
 }
 
 export class AsideJudge {
-  /** Says why a sick machine is not set aside; null if there is no such machine. */
+  /** Says why a sick machine is not set aside, or how far a probation is; null if neither applies. */
   note: string | null = null;
   /** The node that was found sick in each of the last seconds. */
   #found: readonly (string | undefined)[] = [];
@@ -120,6 +120,8 @@ export class AsideJudge {
     const seconds = this.#seconds;
     seconds.well = isWell ? seconds.well + 1 : 0;
     seconds.needed = isNeeded ? seconds.needed + 1 : 0;
+    if (isWell)
+      this.note ??= `node ${node} has been well for ${seconds.well} of ${aside.probationSeconds} s`;
     return seconds.well >= aside.probationSeconds || seconds.needed >= neededSecondsMax;
   }
 }

@@ -5,12 +5,14 @@ import { LogServerPause } from './log-server-pause.ts';
 /**
  * Each character is a second. `.`: the node is in service. In the others it is set aside, and `w`: the
  * homes write, `-`: it is cut off, `s`: the homes are silent, `q`: another log server is down too,
- * `r`: a home recovers.
+ * `r`: a home recovers. With `e`, the decision is due but not stored.
  */
 for (const [title, seconds, isOff] of [
   ['in service', '...', false],
   ['set aside', '.w', true],
-  ['back in service', 'w.', false],
+  ['back in service', 'ew.', false],
+  ['about to be set aside', `e${'.'.repeat(29)}`, true],
+  ['not set aside after all', `e${'.'.repeat(30)}`, false],
   ['cut off for long', `w${'-'.repeat(60)}q`, true],
   ['waiting for elections', `${'s'.repeat(14)}w${'s'.repeat(14)}`, true],
   ['cut off during an election', 'qqqsss-qqq', true],
@@ -26,9 +28,10 @@ for (const [title, seconds, isOff] of [
     const pause = new LogServerPause();
     const results = Array.from(seconds, sign =>
       pause.update({
-        isHarmful: sign !== '.',
+        isHarmful: !'.e'.includes(sign),
+        isExpected: sign === 'e',
         isConnected: sign !== '-',
-        areHomesWriting: 'wr'.includes(sign),
+        areHomesWriting: 'wr.e'.includes(sign),
         areHomesServing: sign !== 'r',
         haveOthersQuorum: !'-q'.includes(sign),
       }),

@@ -9,10 +9,14 @@ const signs: readonly (readonly [(facts: PauseFacts) => boolean, number])[] = [
   // A home stores its record but cannot recover, if only the log of some files lacks a quorum.
   [facts => !facts.areHomesServing, 60],
 ];
+/** The elections can keep the decision out of the log, so the server stops up to this long before it. */
+const earlySecondsMax = 30;
 
 export interface PauseFacts {
   /** This node is set aside for a cause that stops its log server. */
   readonly isHarmful: boolean;
+  /** The reports of all nodes call for that decision, but it is not stored yet. */
+  readonly isExpected: boolean;
   /** The log server of another machine answers this node in time. */
   readonly isConnected: boolean;
   /** Each home has just stored its record. */
@@ -37,10 +41,14 @@ export class LogServerPause {
   #seconds: readonly number[] = signs.map(() => 0);
   /** Without a quorum nobody can store that the machine is needed, so the node must notice that itself. */
   #isNeeded = false;
+  #earlySecondsLeft = 0;
 
   /** Call it once a second. @returns whether the log server should be off */
   update(facts: PauseFacts): boolean {
-    const { isHarmful, isConnected } = facts;
+    const { isExpected, isConnected } = facts;
+    const left = isExpected ? earlySecondsMax : this.#earlySecondsLeft - 1;
+    this.#earlySecondsLeft = facts.isHarmful ? 0 : left;
+    const isHarmful = facts.isHarmful || left > 0;
     this.#seconds = signs.map(([shows], at) =>
       isHarmful && shows(facts) ? this.#seconds[at] + Number(isConnected) : 0,
     );

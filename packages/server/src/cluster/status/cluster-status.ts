@@ -22,7 +22,7 @@ export interface StatusFacts extends HomesFacts {
   readonly cluster: Pick<ClusterConfig, 'name' | 'node' | 'trustServers'> & Partial<ClusterConfig>;
   readonly record: HomeRecord | undefined;
   readonly hasQuorum: boolean;
-  /** Says why a sick machine is not set aside. */
+  /** Says why a sick machine is not set aside, or how far a probation is. */
   readonly sickNote?: string | null;
   /** The nodes that are leaving the cluster. Absent if the log servers are those of `cluster.servers`. */
   readonly leaving?: readonly string[] | undefined;

@@ -22,7 +22,8 @@ for (const [cause, code, facts, follows] of [
   ['unsteady', 'peer-ports-closed', { node: 'a', peer: 'b' }, true],
   ['unsteady', 'no-link', { node: 'a', peer: 'c' }, false],
   ['unsteady', 'node-down', { node: 'b' }, false],
-  ['link', 'no-link', { node: 'b', peer: 'a' }, false],
+  ['link', 'no-link', { node: 'b', peer: 'a' }, true],
+  ['link', 'peer-ports-closed', { node: 'b', peer: 'a' }, false],
   ['link', 'log-server-down', { server: 'nats://a' }, true],
   ['link', 'log-server-down', { server: 'nats://c' }, false],
 ] as const) {

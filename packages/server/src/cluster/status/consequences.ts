@@ -26,6 +26,7 @@ function isConsequence(
   { reports, servers }: ClusterView,
 ): boolean {
   const server = servers.find(({ url }) => url === facts.server)?.name ?? null;
+  const isAtOneEnd = [facts.node, facts.peer].includes(aside.node);
   switch (code) {
     case 'node-not-serving':
     case 'copy-incomplete':
@@ -34,9 +35,10 @@ function isConsequence(
     case 'most-homes-out-of-reach':
       return facts.node === aside.node;
     case 'no-link':
+      return isAtOneEnd;
     case 'peer-ports-closed':
-      // If a link is the fault, these problems name the address that fails.
-      return aside.cause !== 'link' && [facts.node, facts.peer].includes(aside.node);
+      // If a link is the fault, this problem names the ports that fail.
+      return isAtOneEnd && aside.cause !== 'link';
     case 'too-few-replicas':
       return facts.servers!.filter(name => name !== aside.server).length >= 2;
     case 'log-server-behind':

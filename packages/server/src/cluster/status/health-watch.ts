@@ -1,6 +1,6 @@
 /** Measures this machine's health for its report, and passes all reports to the `AsideJudge`. */
 import { clusterProblem } from '@godwit/admin';
-import type { ServerState } from '@godwit/storage-local/replicated';
+import type { NodeAside, ServerState } from '@godwit/storage-local/replicated';
 import { hostOf } from '../../config/cluster-config.ts';
 import type { NodeHomes } from '../failover/node-homes.ts';
 import type { NodeParts } from '../failover/node-parts.ts';
@@ -50,7 +50,7 @@ export class HealthWatch {
     this.meter = new PaceMeter(parts.clock, sensors?.readCpuMs);
   }
 
-  /** Says why a sick machine is not set aside; null if there is no such machine. */
+  /** Says why a sick machine is not set aside, or how far a probation is; null if neither applies. */
   get note(): string | null {
     return this.#judge.note;
   }
@@ -108,14 +108,15 @@ export class HealthWatch {
     const changes = this.#judge.judge(facts);
     // A failure ends the lease, which the term reports.
     if (changes !== null) maintenance?.setAside(changes).catch(() => {});
-    this.#pauseLogServer?.(this.#shouldPause(facts));
+    this.#pauseLogServer?.(this.#shouldPause(facts, changes?.aside));
   }
 
-  #shouldPause(facts: JudgeFacts): boolean {
+  #shouldPause(facts: JudgeFacts, due: NodeAside | undefined): boolean {
     const { first, all } = this.#homes;
     const own = this.health?.server;
     return this.#pause.update({
       isHarmful: first.failover.isSetAside && stopsLogServer(facts.record.aside),
+      isExpected: due?.instance === this.#parts.instance && stopsLogServer(due),
       isConnected: facts.servers.some(one => one.name !== own && one.error === null && !one.isLate),
       areHomesWriting: all.every(({ parts }) => parts.watch.isAlive),
       areHomesServing: facts.records.values().every(record => record?.phase === 'serving'),
