@@ -81,7 +81,7 @@ suite('godwit passwd', { timeout: 900_000 }, () => {
       ['', ['-D', users, 'eve'], 'users has no user "eve"'],
       ['x\n', [join(folder, 'none'), 'eve'], 'there is no none; -c makes it'],
       ['x\n', [users, 'a:b'], 'user "a:b" has a colon or a control character'],
-      ['', [users, 'eve'], 'no password was given'],
+      ['', [users, 'eve'], 'no password was given on standard input'],
       ['', ['-b', users, 'eve'], 'give both -b and a password argument, or neither'],
       ['', [users, 'eve', 'x'], 'give both -b and a password argument, or neither'],
       ['', ['-D', '-c', users, 'eve'], '-D cannot be combined with other options'],

@@ -46,3 +46,10 @@ test('a port that needs privileges gets a warning', async t => {
   });
   match((await portWarning(443))!, /may not listen on port 443/);
 });
+
+test('setup refuses an existing configuration before it waits for a password', async t => {
+  const site = new Fixture(t);
+  site.write('godwit.toml', 'log.level = "warn"\n');
+  const args = [...setup.filter(word => word !== '--no-user'), '--user=ada', '--dir', site.folder];
+  match((await site.own(godwit(...args)).outcome).stderr, /godwit.toml exists; --replace/);
+});

@@ -52,7 +52,8 @@ async function typed(prompt: string): Promise<string> {
 }
 
 function checked(password: string): string {
-  if (password === '') throw new UsageError('no password was given');
+  const source = process.stdin.isTTY ? '' : ' on standard input';
+  if (password === '') throw new UsageError(`no password was given${source}`);
   if (password.length > lengthMax) {
     throw new UsageError(`the password has more than ${lengthMax} characters`);
   }

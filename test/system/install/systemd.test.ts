@@ -158,8 +158,10 @@ suite('under systemd', { skip, concurrency: 2 }, () => {
       machine.run('godwit cluster init'),
       /not in \/mnt\/ssd\/godwit; .* set storage.dataDir = "\/var\/lib\/godwit"/,
     );
+    const dropIn = '/etc/systemd/system/godwit.service.d/godwit-setup-backup.conf';
+    await machine.run(`install -D /dev/null ${dropIn}`);
     await machine.run(
-      'apt-get purge --yes godwit; test ! -e /etc/godwit; ls /mnt/ssd/godwit/*.log',
+      `apt-get purge --yes godwit; test ! -e /etc/godwit; test ! -e ${dropIn}; ls /mnt/ssd/godwit/*.log`,
     );
   });
 

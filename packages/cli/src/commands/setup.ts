@@ -139,12 +139,13 @@ async function scheduleOnly(place: SetupPlace, flags: SetupFlags): Promise<void>
 }
 
 async function setUpBroker(flags: SetupFlags): Promise<void> {
-  const plan = await makePlan(flags);
+  const plan = await makePlan(flags, place => {
+    if (place.isService) checkService(place);
+    if (!flags.replace && hasOwnSettings(place.configFile))
+      throw new UsageError(`${place.configFile} exists; --replace replaces it and keeps a copy`);
+  });
   if (flags.autoRenew && !('tls' in plan && plan.tls === 'own'))
     throw new UsageError('--auto-renew needs --tls own');
-  if (plan.isService) checkService(plan);
-  if (!flags.replace && hasOwnSettings(plan.configFile))
-    throw new UsageError(`${plan.configFile} exists; --replace replaces it and keeps a copy`);
   const schedule = await planSchedule(plan, flags);
   await withRollback(rollback => carryOut(plan, schedule, flags, rollback));
   if (!plan.isService && 'port' in plan) await warnOfPorts(plan);

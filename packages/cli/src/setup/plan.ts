@@ -89,9 +89,12 @@ const usualPlainPort = 1883;
 const composeConfig = '/etc/godwit-compose/godwit.toml';
 
 /** @throws UsageError for a missing or unsafe choice */
-export async function makePlan(flags: SetupFlags): Promise<Plan | Takeover> {
+export async function makePlan(
+  flags: SetupFlags,
+  checkPlace: (place: SetupPlace) => void,
+): Promise<Plan | Takeover> {
   const mosquittoConf = await chooseMosquitto(flags);
-  if (mosquittoConf !== undefined) return planTakeover(flags, mosquittoConf);
+  if (mosquittoConf !== undefined) return planTakeover(flags, mosquittoConf, checkPlace);
   const reach =
     flags.reach ?? (await choose('--reach', 'Who may reach the broker?', reaches, 'lan'));
   const username = await chooseUser(
@@ -108,6 +111,7 @@ export async function makePlan(flags: SetupFlags): Promise<Plan | Takeover> {
     flags.name ?? (isPublic ? [await ask('--name', 'Host name of the broker:')] : ownNames(reach)),
   );
   const place = await choosePlace(flags);
+  checkPlace(place);
   // certbot keeps writing to its files, so they must differ from those of an own authority.
   const pem = async (name: 'cert' | 'key'): Promise<string> =>
     tls === 'files'
@@ -171,13 +175,19 @@ function listenerFlag(flags: SetupFlags): string | undefined {
   return names.find(name => flags[name] !== undefined);
 }
 
-async function planTakeover(flags: SetupFlags, mosquittoConf: string): Promise<Takeover> {
+async function planTakeover(
+  flags: SetupFlags,
+  mosquittoConf: string,
+  checkPlace: (place: SetupPlace) => void,
+): Promise<Takeover> {
   const other = listenerFlag(flags);
   if (other !== undefined)
     throw new UsageError(`--mosquitto takes the listeners from its file; leave out --${other}`);
   const username = await chooseUser(flags, 'Name of the administrator (empty for no dashboard):');
+  const place = await choosePlace(flags);
+  checkPlace(place);
   return {
-    ...(await choosePlace(flags)),
+    ...place,
     mosquittoConf,
     login: username ? { username, password: await promptedPassword() } : undefined,
   };
