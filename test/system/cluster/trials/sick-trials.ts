@@ -113,6 +113,8 @@ async function sickRun(site: Site, fault: Fault, role: (typeof roles)[number]): 
   };
   await history.command(watch, { retain: true, isOrdered: fault.keepsOrder === true });
   printWaits(history.waits, startMs);
+  // A lossy link can silence a healthy home, but a machine that is away must not depose one.
+  if (fault === faults['flapping-machine']) doesNotMatch(victim.node.output, /home is silent/);
   await history.race();
   await load.flows();
   await load.settle();

@@ -71,3 +71,23 @@ test('an empty replica without a leader is not taken for lost logs', async t => 
     [false, cluster.home],
   );
 });
+
+test('a node that seems cut off claims no home until it has been in touch for 3 s', async () => {
+  await using cluster = await TestCluster.start();
+  const {
+    home,
+    doors: [lonely, other],
+  } = cluster;
+  for (const name of [home, other])
+    Object.assign(cluster.condition(name), { isPaused: true, isUnplugged: () => true });
+  cluster.condition(lonely).isLate = server => server !== 'one';
+  const hasClaimed = (): boolean => cluster.node(lonely).status().home === lonely;
+  await cluster.pass(7_000);
+  cluster.condition(lonely).mend();
+  await cluster.pass(2_500);
+  const early = hasClaimed();
+  await cluster.pass(2_000);
+  const late = hasClaimed();
+  for (const name of [home, other]) cluster.condition(name).mend();
+  deepEqual([early, late], [false, true]);
+});

@@ -59,6 +59,7 @@ export class HomeWatch {
   #joined: string | null = null;
   #writableSinceMs: number | null = null;
   #lastWritableMs: number;
+  #cutOffAtMs = Number.NEGATIVE_INFINITY;
 
   constructor(context: WatchContext, door: WatchingDoor, port: Pick<LinkPort, 'connect'>) {
     this.#context = context;
@@ -108,6 +109,7 @@ export class HomeWatch {
       // A record with this node's name is from an earlier term or process.
       isRefused: this.#uplink?.isRefused ?? node === cluster.node,
       isHeard: peers.reports.some(report => report.node === node),
+      inTouchMs: this.#isCutOff ? 0 : nowMs - this.#cutOffAtMs,
     };
     return takeoverReason(signs, cluster.takeoverSeconds * 1000);
   }
@@ -119,7 +121,7 @@ export class HomeWatch {
 
   /** Runs until the node stops. Rejects when this program cannot read the home record. */
   async run(): Promise<void> {
-    const { stopping } = this.#context;
+    const { stopping, clock } = this.#context;
     stopping.addEventListener('abort', () => this.#uplink?.close());
     this.#follower.listen(stopping, () => this.#pause.wake());
     while (!stopping.aborted) {
@@ -132,6 +134,7 @@ export class HomeWatch {
       if (stopping.aborted) return;
       if (error !== null && error.code !== 'io') throw error;
       if (error !== null) this.#writableSinceMs = null;
+      if (this.#isCutOff) this.#cutOffAtMs = clock.monotonicMs();
       this.#link();
       if (!this.#context.isOnThread) this.#raiseAlarms(error);
       this.isCalm = error === null && this.#isServed && this.#untilOverdueMs > 0;
@@ -140,6 +143,13 @@ export class HomeWatch {
       const isBusy = hasNews && (this.seen?.number ?? 0) > before + 1;
       await this.#pause.sleep(this.isCalm && !isBusy ? this.#untilOverdueMs : pollMs);
     }
+  }
+
+  /** Whether this node hears no other node, and no second log server answers it in time. */
+  get #isCutOff(): boolean {
+    const { peers, logs } = this.#context;
+    if (this.isAlive || peers.reports.length > 0) return false;
+    return logs.servers.filter(({ error, isLate }) => error === null && !isLate).length < 2;
   }
 
   get #isServed(): boolean {

@@ -5,6 +5,7 @@ import { type HomeSigns, type TakeoverReason, takeoverReason } from './takeover-
 const well: HomeSigns = {
   phase: 'serving',
   isHeard: false,
+  inTouchMs: 60_000,
   silentMs: 0,
   writableMs: 60_000,
   unlinkedMs: 0,
@@ -28,6 +29,8 @@ const cases: readonly [string, Partial<HomeSigns>, TakeoverReason | null][] = [
     { silentMs: 9_000, writableMs: 0, unlinkedMs: 1 },
     'home is silent',
   ],
+  ['this node has just been cut off', { silentMs: 14_900, unlinkedMs: 1, inTouchMs: 2_900 }, null],
+  ['the last node, with late log servers', { silentMs: 15_000, inTouchMs: 0 }, 'home is silent'],
   ['a dead process', { silentMs: 1_500, isRefused: true }, 'home is gone'],
   ['only this node cannot link', { unlinkedMs: 60_000, isRefused: true }, null],
   [

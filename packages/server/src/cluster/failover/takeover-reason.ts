@@ -5,6 +5,8 @@ import type { HomeRecord } from '@godwit/storage-local/replicated';
 const refusedMs = 1_500;
 /** After an outage of the log servers, a home that is still linked or reporting has this long to be heard. */
 const hearingMs = 3_000;
+/** Having been cut off delays a node's takeover by at most this long. By then a healthy home has written again. */
+const cutOffMsMax = 10_000;
 
 export type TakeoverReason = 'no home' | 'home is gone' | 'home is silent';
 
@@ -18,6 +20,8 @@ export interface HomeSigns extends Pick<HomeRecord, 'phase'> {
   readonly isRefused: boolean;
   /** The reports of the home's node still arrive. */
   readonly isHeard: boolean;
+  /** Time since this node was last cut off from all other machines. */
+  readonly inTouchMs: number;
 }
 
 export function takeoverReason(signs: HomeSigns, takeoverMs: number): TakeoverReason | null {
@@ -26,6 +30,8 @@ export function takeoverReason(signs: HomeSigns, takeoverMs: number): TakeoverRe
   if (phase === 'adopting' || writableMs === null) return null;
   if (phase === 'released') return 'no home';
   if (signs.isRefused && silentMs >= refusedMs) return 'home is gone';
+  // To a node that is cut off, every home seems dead. Its claim would succeed at its return.
+  if (signs.inTouchMs < hearingMs && silentMs < takeoverMs + cutOffMsMax) return null;
   const seemsDead = unlinkedMs > 0 && !signs.isHeard;
   return silentMs >= takeoverMs && (seemsDead || writableMs >= hearingMs) ? 'home is silent' : null;
 }
