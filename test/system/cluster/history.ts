@@ -6,6 +6,7 @@ import { homeOf } from '@godwit/broker/internal';
 import { systemClock as clock, sleep } from '@godwit/runtime';
 import { connect, type IClientOptions, type MqttClient } from 'mqtt';
 import type { Machine } from './machine.ts';
+import { publishSurely } from './numbered-load.ts';
 import { type Site, until } from './site.ts';
 
 const retained = { qos: 1, retain: true } as const;
@@ -58,7 +59,7 @@ export class History {
       for (let n = 0; !isOver; n += 1) {
         const sentMs = clock.monotonicMs();
         const writer = this.#writers[(first + (n % 2)) % this.#writers.length];
-        await writer.publishAsync(topic, `${n}`, { qos: 1, retain });
+        await new Promise<void>(resolve => publishSurely(writer, topic, `${n}`, resolve, retain));
         sent.push(`${n}`);
         this.waits.push({ ms: clock.monotonicMs() - sentMs, endMs: clock.monotonicMs() });
         if (this.#pauseMs > 0) await sleep(clock, this.#pauseMs);

@@ -13,11 +13,12 @@ export function publishSurely(
   topic: string,
   text: string,
   onAcknowledged: () => void,
+  retain = false,
 ): void {
-  client.publish(topic, text, { qos: 1 }, error => {
+  client.publish(topic, text, { qos: 1, retain }, error => {
     if (!error) onAcknowledged();
     else if (error.message !== 'Connection closed') throw error;
-    else clock.defer(() => publishSurely(client, topic, text, onAcknowledged));
+    else clock.defer(() => publishSurely(client, topic, text, onAcknowledged, retain));
   });
 }
 
