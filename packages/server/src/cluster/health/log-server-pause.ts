@@ -9,7 +9,7 @@ const signs: readonly (readonly [(facts: PauseFacts) => boolean, number])[] = [
   // A home stores its record but cannot recover, if only the log of some files lacks a quorum.
   [facts => !facts.areHomesServing, 60],
 ];
-/** The elections can keep the decision out of the log, so the server stops up to this long before it. */
+/** Without a stored decision, the log server stays off this long after the reports last called for one. */
 const earlySecondsMax = 30;
 
 export interface PauseFacts {
@@ -19,7 +19,7 @@ export interface PauseFacts {
   readonly isExpected: boolean;
   /** The log server of another machine answers this node in time. */
   readonly isConnected: boolean;
-  /** Each home has just stored its record. */
+  /** This node has seen a new record of every home in the last two seconds. */
   readonly areHomesWriting: boolean;
   /** No home is recovering, or without a node. */
   readonly areHomesServing: boolean;
@@ -39,7 +39,7 @@ export function stopsLogServer(fault: { readonly cause: string } | null | undefi
 export class LogServerPause {
   /** For how long this node has seen each sign, not counting the time in which it was cut off. */
   #seconds: readonly number[] = signs.map(() => 0);
-  /** Without a quorum nobody can store that the machine is needed, so the node must notice that itself. */
+  /** The other machines have needed this log server, so it stays on until this machine returns. */
   #isNeeded = false;
   #earlySecondsLeft = 0;
 

@@ -21,7 +21,7 @@ interface Peer {
 }
 
 export class PeerHistory {
-  /** By name. A node that has restarted begins afresh. */
+  /** The history of each other node, by its name. A restart of that node clears its history. */
   readonly #peers = new Map<string, Peer>();
   /** Whether each recent ping of the log server on this machine was late. */
   #ownPings: readonly boolean[] = [];

@@ -88,7 +88,7 @@ export class LogServer {
     if (this.#isReady) this.#child?.kill('SIGHUP');
   }
 
-  /** Keeps the server stopped, or lets it run again. */
+  /** With true, stops the log server and does not restart it. With false, starts it again. */
   pause(isPaused: boolean): void {
     if (isPaused === (this.#pause !== null) || this.#stopping.signal.aborted) return;
     this.#pause?.resolve();

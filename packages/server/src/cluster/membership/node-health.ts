@@ -23,7 +23,7 @@ export interface NodeHealth {
   readonly diskError?: string | undefined;
   /** The bytes that the machine can still store; absent if unknown. */
   readonly roomBytes?: number | undefined;
-  /** The pace of a home's or a door's thread if that is late, or else of the main thread. */
+  /** How well the main thread keeps up with its timers. A late home or door thread takes its place. */
   readonly pace: ThreadPace;
   /** The name of a door thread that has been silent for seconds. */
   readonly hungThread?: string | undefined;
