@@ -8,7 +8,7 @@ import {
   type ClusterView,
 } from '@godwit/admin';
 import { dashboardFolder } from '@godwit/dashboard';
-import { systemClock } from '@godwit/runtime';
+import { type Clock, systemClock } from '@godwit/runtime';
 import { worstAlarm } from '@godwit/runtime/internal';
 import type { AdminConfig } from '../config/config.ts';
 import type { FrontEnd } from '../listeners/front-end.ts';
@@ -49,9 +49,10 @@ export function adminHandler(
   cluster: ClusterView,
   front: Reloading,
   isListening: () => boolean = () => true,
+  clock: Clock = systemClock,
 ): AdminHandler {
   const serverStats = (): Record<string, number> => ({ ...server.metrics, ...cluster.stats() });
-  const system = Object.assign(adminSystem(server), { cluster, serverStats, isListening });
+  const system = Object.assign(adminSystem(server), { cluster, serverStats, isListening, clock });
   return new AdminHandler({
     ...adminAccess(config, front, () => server.config.admin, passwordsOf(server)),
     system,

@@ -232,7 +232,7 @@ export class HomeTerm implements HomeRoute {
   }
 
   async #startAdmin(server: HomeServer, resizer: Resizer): Promise<void> {
-    const { view, door } = this.#parts;
+    const { view, door, clock } = this.#parts;
     const control = new Maintenance(this.#parts, this.#lease, server.broker.drains, resizer);
     this.#maintenance = control;
     if (server.config.admin.port !== undefined) {
@@ -243,6 +243,7 @@ export class HomeTerm implements HomeRoute {
         { ...view, control },
         door.front,
         () => door.isListening,
+        clock,
       );
     }
   }

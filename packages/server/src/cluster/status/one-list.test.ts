@@ -14,7 +14,8 @@ test('every node lists the problems of the cluster and the alarms of its homes, 
   for (let count = 0; count < 5; count += 1) writer.publish('news', 'text');
   const find = (name: string, text: RegExp) => listAt(name).find(one => text.test(one.message));
   const [isFull, isDown] = [/queue.*in the last minute/i, new RegExp(`^node ${dead} is down`)];
-  await cluster.until(() => find(door, isFull));
+  await cluster.pass(5_000);
+  ok(find(door, isFull));
   ok(
     !cluster
       .node(door)
