@@ -8,7 +8,7 @@ import { promisify } from 'node:util';
 import { PacketType } from '@godwit/protocol';
 import { type Config, defaultConfig, type Server } from '@godwit/server';
 import { onRealTime, RawClient } from '@godwit/testkit';
-import { launcher } from '@godwit/testkit/command';
+import { launcher } from '@godwit/testkit/internal';
 import { connectTcp } from '@godwit/transport/node';
 import type { IClientOptions, MqttClient, Packet } from 'mqtt';
 import { suiteMs } from '../support/inbox.ts';

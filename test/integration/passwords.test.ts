@@ -6,7 +6,7 @@ import { readFile, writeFile } from 'node:fs/promises';
 import { after, before, suite, test } from 'node:test';
 import { promisify } from 'node:util';
 import type { Server } from '@godwit/server';
-import { launcher } from '@godwit/testkit/command';
+import { launcher } from '@godwit/testkit/internal';
 import { run } from '@godwit/testkit/program';
 import type { MqttClient } from 'mqtt';
 import { suiteMs } from '../support/inbox.ts';

@@ -7,8 +7,8 @@
 import { spawnSync } from 'node:child_process';
 import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
-import { launcher } from '@godwit/testkit/command';
 import { Fixture } from '@godwit/testkit/fixture';
+import { launcher } from '@godwit/testkit/internal';
 import type { Program } from '@godwit/testkit/program';
 
 const checkout = join(import.meta.dirname, '../..');

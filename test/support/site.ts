@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { type Config, readConfig, Server } from '@godwit/server';
 import { type RunningServer, startServer } from '@godwit/server/threads';
-import { launcher } from '@godwit/testkit/command';
+import { launcher } from '@godwit/testkit/internal';
 import { Program } from '@godwit/testkit/program';
 import mqtt, { type IClientOptions, type MqttClient } from 'mqtt';
 import { ServerSite } from '../../packages/server/src/testing/server-site.ts';

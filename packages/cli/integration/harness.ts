@@ -1,7 +1,7 @@
 /** Runs commands as a shell would, against a server in this process. */
 
 import { spawnSync } from 'node:child_process';
-import { launcher } from '@godwit/testkit/command';
+import { launcher } from '@godwit/testkit/internal';
 import { Program } from '@godwit/testkit/program';
 
 export { portOf, ServerSite } from '../../server/src/testing/server-site.ts';

@@ -1,7 +1,7 @@
 /** A broker loads the large libraries only when its configuration needs them. */
 import { deepEqual, ok } from 'node:assert/strict';
 import { test } from 'node:test';
-import { sourceLauncher } from '@godwit/testkit/command';
+import { sourceLauncher } from '@godwit/testkit/internal';
 import { Program } from '@godwit/testkit/program';
 
 const printModules = `data:text/javascript,import { registerHooks } from 'node:module';

@@ -10,9 +10,9 @@ import { after, before, suite, test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { systemClock } from '@godwit/runtime';
 import { defaultConfig } from '@godwit/server';
-import { sourceLauncher } from '@godwit/testkit/command';
 import { Fixture } from '@godwit/testkit/fixture';
 import { freePort } from '@godwit/testkit/free-port';
+import { sourceLauncher } from '@godwit/testkit/internal';
 import { Program } from '@godwit/testkit/program';
 import { godwit, lacks, launcher, portOf, ServerSite } from './harness.ts';
 

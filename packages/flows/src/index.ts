@@ -1,5 +1,5 @@
 export { checkFlows, checkProtoFiles, type FlowFault } from './config/check-flows.ts';
-export { remoteLibraryFault, remoteWarnings } from './config/remote-warnings.ts';
+export { remoteWarnings } from './config/remote-warnings.ts';
 export {
   type FlowSettings,
   type FlowsInUse,

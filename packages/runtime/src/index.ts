@@ -1,4 +1,3 @@
-export { BoundedMap } from './bounded-map.ts';
 export { isCalendarDay } from './calendar-day.ts';
 export { callGuarded, errorText, isThenable, warnOnce } from './call-guarded.ts';
 export {
@@ -12,7 +11,6 @@ export {
 export { diskSpace } from './disk-space.ts';
 export { beginInputBatch, endInputBatch } from './input-batch.ts';
 export { editDistance, nearest } from './nearest.ts';
-export { Pace } from './pace.ts';
 export { Portions } from './portions.ts';
 export { type Random, systemIntegers, systemRandom } from './random.ts';
 export { Serializer } from './serializer.ts';

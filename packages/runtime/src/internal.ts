@@ -2,6 +2,7 @@
  * Names for Godwit's own packages. They may change in any release.
  * The broker's main entry loads this entry, so it must not use Node's modules.
  */
+export { BoundedMap } from './bounded-map.ts';
 export {
   closedAfterTls,
   sentNothing,
@@ -10,5 +11,6 @@ export {
   withProtocolUnlessHttp,
   withSpokenProtocol,
 } from './first-bytes.ts';
+export { Pace } from './pace.ts';
 export { waitAtMost } from './wait-at-most.ts';
 export { worstAlarm } from './worst-alarm.ts';

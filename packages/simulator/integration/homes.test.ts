@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { mutants, simulate } from '@godwit/simulator';
-import { isLongRun, repeats } from '@godwit/testkit';
+import { isLongRun, repeats } from '@godwit/testkit/internal';
 import { plainFaults as switches } from '../src/swarm.ts';
 import type { Fault } from '../src/world/life.ts';
 import { SimulatorThread } from './simulator-thread.ts';

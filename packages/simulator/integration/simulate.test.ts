@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { mutants } from '@godwit/simulator';
-import { isLongRun, repeats } from '@godwit/testkit';
+import { isLongRun, repeats } from '@godwit/testkit/internal';
 import { failedOnce } from '../src/failed-once.ts';
 import { featureMutants } from '../src/mutants/feature-mutants.ts';
 import { plainFaults } from '../src/swarm.ts';

@@ -1,7 +1,7 @@
 /** Runs many more power-cut trials than the unit tests. A failure reports its seed. */
 
 import { suite, test } from 'node:test';
-import { repeats } from '@godwit/testkit';
+import { repeats } from '@godwit/testkit/internal';
 import { powerCutTrial } from '../src/testing/power-cut-trial.ts';
 
 const FIRST = 1;

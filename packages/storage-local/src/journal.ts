@@ -11,10 +11,10 @@ import {
   beginInputBatch,
   type Clock,
   endInputBatch,
-  Pace,
   systemClock,
   type Timer,
 } from '@godwit/runtime';
+import { Pace } from '@godwit/runtime/internal';
 import { EngineError } from '@godwit/storage';
 import type { LocalStats } from './local-stats.ts';
 

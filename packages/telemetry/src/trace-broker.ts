@@ -5,7 +5,8 @@
 import type { Broker, FrameObserver, ObservedConnection } from '@godwit/broker';
 import { type FrameReader, PacketType } from '@godwit/protocol';
 import { decodeUtf8, PublishView } from '@godwit/protocol/internal';
-import { BoundedMap, callGuarded, systemClock, warnOnce } from '@godwit/runtime';
+import { callGuarded, systemClock, warnOnce } from '@godwit/runtime';
+import { BoundedMap } from '@godwit/runtime/internal';
 import {
   type Attributes,
   ROOT_CONTEXT,

@@ -1,6 +1,7 @@
 /** `godwit serve` in a process of its own. */
-import { launcher } from '@godwit/testkit/command';
+
 import type { Fixture } from '@godwit/testkit/fixture';
+import { launcher } from '@godwit/testkit/internal';
 import type { Program, ProgramOptions } from '@godwit/testkit/program';
 
 export interface Serving extends Program {

@@ -5,8 +5,8 @@ import { once } from 'node:events';
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { ClusterStatus } from '@godwit/admin';
-import { launcher } from '@godwit/testkit/command';
 import type { Fixture } from '@godwit/testkit/fixture';
+import { launcher } from '@godwit/testkit/internal';
 
 export { launcher };
 export const token = 'a-token-for-the-cluster-tests-0123456789';

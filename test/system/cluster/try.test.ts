@@ -5,8 +5,8 @@ import { execFile } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { test } from 'node:test';
 import { promisify } from 'node:util';
-import { launcher } from '@godwit/testkit/command';
 import { Fixture } from '@godwit/testkit/fixture';
+import { launcher } from '@godwit/testkit/internal';
 import { Program } from '@godwit/testkit/program';
 import { natsProgram } from './nats-program.ts';
 

@@ -13,8 +13,8 @@ import {
   repairStore,
   restoreStore,
 } from '@godwit/server/data';
-import { launcher } from '@godwit/testkit/command';
 import { Fixture } from '@godwit/testkit/fixture';
+import { launcher } from '@godwit/testkit/internal';
 import { mqttJs } from '../../support/mqtt-js.ts';
 import { Site } from '../../support/site.ts';
 import { payloadsOf, threadTest } from '../../support/threads.ts';

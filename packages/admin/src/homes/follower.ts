@@ -3,7 +3,8 @@
  * seconds, and at once when the first home reports a change.
  */
 import type { BanRequest } from '@godwit/broker';
-import { BoundedMap, type Timer } from '@godwit/runtime';
+import type { Timer } from '@godwit/runtime';
+import { BoundedMap } from '@godwit/runtime/internal';
 import type { AdminSystem } from '../admin-system.ts';
 import type { ConfigReport } from '../configuration.ts';
 import type { ChangeLogPosition, Changes } from './change-log.ts';

@@ -1,7 +1,8 @@
 /** Authenticates, authorizes and rate-limits API callers, by token, login or a proxy's header. */
 import { createHash, timingSafeEqual } from 'node:crypto';
 import type { IncomingMessage } from 'node:http';
-import { BoundedMap, type Clock } from '@godwit/runtime';
+import type { Clock } from '@godwit/runtime';
+import { BoundedMap } from '@godwit/runtime/internal';
 import { claimedRemoteAddress } from '@godwit/transport/internal';
 import { parse } from 'hono/utils/cookie';
 import type { AdminUser, Login, Logins } from './logins.ts';

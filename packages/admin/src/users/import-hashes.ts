@@ -3,7 +3,8 @@
  * which is longer than a proxy or a client waits for one answer.
  */
 import { createHmac } from 'node:crypto';
-import { BoundedMap, type Clock, systemRandom } from '@godwit/runtime';
+import { type Clock, systemRandom } from '@godwit/runtime';
+import { BoundedMap } from '@godwit/runtime/internal';
 import type { UserDirectory } from '../admin-system.ts';
 import type { UserRow } from './read-user-rows.ts';
 

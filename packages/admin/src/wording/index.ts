@@ -1,15 +1,6 @@
-/** Audit entries and access rules in words, and searches for words. This entry also runs in a browser. */
+/** Audit entries and access rules in words. This entry also runs in a browser. */
 export { type AuditSentence, auditLine, auditSentences, type ValueChange } from './audit-text.ts';
-export {
-  alarmCourse,
-  lostAdvice,
-  lostConnections,
-  lostText,
-  offlineDeliveryText,
-  willWithdrawnText,
-} from './event-text.ts';
 export { importSummary } from './import-text.ts';
 export { loginsText, removalWarning, rightsNotes } from './login-text.ts';
 export { isUnusableName, presets } from './presets.ts';
 export { listText, ruleLimits, ruleText } from './rule-text.ts';
-export { payloadContains, topicSearch } from './search.ts';

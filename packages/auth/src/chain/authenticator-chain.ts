@@ -11,14 +11,8 @@ import type {
   Welcome,
 } from '@godwit/broker';
 import { ReasonCode } from '@godwit/protocol';
-import {
-  BoundedMap,
-  type Clock,
-  isThenable,
-  systemClock,
-  type Timer,
-  timeoutAfter,
-} from '@godwit/runtime';
+import { type Clock, isThenable, systemClock, type Timer, timeoutAfter } from '@godwit/runtime';
+import { BoundedMap } from '@godwit/runtime/internal';
 import { Identity } from '../acl/identity.ts';
 import type { Allowed, Authenticator, Verdict } from './authenticator.ts';
 import { decoyOf } from './decoy.ts';

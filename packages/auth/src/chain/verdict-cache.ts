@@ -1,6 +1,7 @@
 /** Caches the verdicts of a service or a database. Its keys are digests, so no password stays in memory. */
 import { createHmac } from 'node:crypto';
-import { BoundedMap, type Clock, type Random, systemClock, systemRandom } from '@godwit/runtime';
+import { type Clock, type Random, systemClock, systemRandom } from '@godwit/runtime';
+import { BoundedMap } from '@godwit/runtime/internal';
 import type { Verdict } from './authenticator.ts';
 
 export interface CacheOptions {

@@ -5,7 +5,7 @@
 
 import { createHmac } from 'node:crypto';
 import type { Awaitable } from '@godwit/broker';
-import { BoundedMap } from '@godwit/runtime';
+import { BoundedMap } from '@godwit/runtime/internal';
 import type { Gate, GateAttempt } from '../chain/gate.ts';
 import type { User } from './user-file.ts';
 

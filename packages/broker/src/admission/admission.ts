@@ -5,7 +5,7 @@
  */
 
 import { ReasonCode } from '@godwit/protocol';
-import { BoundedMap } from '@godwit/runtime';
+import { BoundedMap } from '@godwit/runtime/internal';
 import type { Table } from '@godwit/storage';
 import type { ClientInfo } from '../hooks/hook-types.ts';
 import type { LoadMonitor } from '../load/load-monitor.ts';

@@ -4,8 +4,8 @@
  */
 
 import { ReasonCode } from '@godwit/protocol';
-import { BoundedMap, type Clock, callGuarded, warnOnce } from '@godwit/runtime';
-import { sentNothing } from '@godwit/runtime/internal';
+import { type Clock, callGuarded, warnOnce } from '@godwit/runtime';
+import { BoundedMap, sentNothing } from '@godwit/runtime/internal';
 import { EventRecord } from '../events/event-record.ts';
 import { type EventSection, entriesMax, type SectionRules } from '../events/event-section.ts';
 import { causeOf, causes, type RefusalCause } from './causes.ts';

@@ -4,7 +4,7 @@
  * are hashed to small account numbers that fit beside each message. A collision is harmless while
  * both publishers use little.
  */
-import { BoundedMap } from '@godwit/runtime';
+import { BoundedMap } from '@godwit/runtime/internal';
 import {
   type MemoryBudget,
   retainedItemBytes,

@@ -2,7 +2,7 @@
  * Strategies that choose the first member to try for a shared message. A strategy considers only
  * ready members; the group handles every fallback. Each group has its own strategy object.
  */
-import { BoundedMap } from '@godwit/runtime';
+import { BoundedMap } from '@godwit/runtime/internal';
 import type { Message } from '../message/message.ts';
 
 import type { Member } from './subscription.ts';

@@ -2,7 +2,7 @@
  * Keeps a client's will ahead of what that client publishes after it has reconnected. Otherwise a
  * QoS 0 "online" could overtake a QoS 1 "offline", and a connected device would count as gone.
  */
-import { BoundedMap } from '@godwit/runtime';
+import { BoundedMap } from '@godwit/runtime/internal';
 import type { SessionQueue } from './session-queue.ts';
 
 /** Upper bound on the remembered clients, and on the remembered topics. The oldest go first. */

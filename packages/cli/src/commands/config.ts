@@ -102,7 +102,8 @@ async function check([file]: readonly (string | undefined)[], values: Values): P
   }
   let lacksLibrary = false;
   for (const [name, remote] of Object.entries(config.remotes ?? {})) {
-    const { remoteLibraryFault, remoteWarnings } = await import('@godwit/flows');
+    const { remoteWarnings } = await import('@godwit/flows');
+    const { remoteLibraryFault } = await import('@godwit/flows/internal');
     for (const warning of remoteWarnings(name, remote))
       process.stderr.write(`warning: ${warning}\n`);
     const fault = remoteLibraryFault(remote);

@@ -2,7 +2,8 @@
  * Runs one flow. Its source, if it is a remote, fills the flow's queue in the broker. Its target
  * drains that queue through the rule. The two ends connect, fail and recover on their own.
  */
-import { type Clock, Pace, sleep } from '@godwit/runtime';
+import { type Clock, sleep } from '@godwit/runtime';
+import { Pace } from '@godwit/runtime/internal';
 import { parseRemoteUrl } from '../config/remote-address.ts';
 import { defaultBytesMax, type FlowSettings, type RemoteSettings } from '../config/settings.ts';
 import { openDecoder } from '../decode/open-decoder.ts';

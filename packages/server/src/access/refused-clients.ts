@@ -4,7 +4,7 @@
  */
 
 import type { ClientInfo } from '@godwit/broker';
-import { BoundedMap } from '@godwit/runtime';
+import { BoundedMap } from '@godwit/runtime/internal';
 
 const clientsMax = 2048;
 /** The list of refusals cuts longer names, so nobody can ask about them. */

@@ -1,5 +1,5 @@
 /** `godwit ctl problems`: the whole record of events as one list. */
-import { alarmCourse, lostAdvice, lostConnections, lostText } from '@godwit/admin/wording';
+import { alarmCourse, lostAdvice, lostConnections, lostText } from '@godwit/admin/internal';
 import type { RefusalEntry } from '@godwit/broker';
 import type { ClientDepartures, RecordedAlarm } from '@godwit/broker/internal';
 import { type AdminClient, ApiError } from '../admin-client.ts';

@@ -1,7 +1,7 @@
 /** The `ctl` commands that report on one topic or one client, as their pages in the dashboard do. */
 
 import type { SessionAnswer } from '@godwit/admin';
-import { offlineDeliveryText, willWithdrawnText } from '@godwit/admin/wording';
+import { offlineDeliveryText, willWithdrawnText } from '@godwit/admin/internal';
 import type { RefusalEntry } from '@godwit/broker';
 import type { ClientDepartures } from '@godwit/broker/internal';
 import { type AdminClient, ApiError } from '../admin-client.ts';

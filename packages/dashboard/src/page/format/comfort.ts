@@ -1,6 +1,6 @@
 /** Decides whether the overview may reassure. An unknown fact is undefined, and never reassures. */
 import type { Alarm, RefusedAnswer } from '@godwit/admin';
-import { lostConnections } from '@godwit/admin/wording';
+import { lostConnections } from '@godwit/admin/internal';
 import type { ClientDepartures, RecordedAlarm } from '@godwit/broker/internal';
 import { isSolved } from './refusal-fix.ts';
 

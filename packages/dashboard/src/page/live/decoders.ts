@@ -9,7 +9,8 @@ import {
   type ViewedMessage,
   valueJson,
 } from '@godwit/protocol/sparkplug';
-import { BoundedMap, systemClock } from '@godwit/runtime';
+import { systemClock } from '@godwit/runtime';
+import { BoundedMap } from '@godwit/runtime/internal';
 import { effect, signal } from '@preact/signals';
 import { flowsApi } from '../api/flows.ts';
 import { inflate } from '../format/inflate.ts';

@@ -1,5 +1,5 @@
 /** Tracks the live message rate of each topic and its parent levels, and each topic's last values. */
-import { payloadContains, topicSearch } from '@godwit/admin/wording';
+import { payloadContains, topicSearch } from '@godwit/admin/internal';
 import type { Message, PublishInit } from '@godwit/client';
 import { topicMatchesFilter } from '@godwit/protocol';
 import { systemClock, type Timer } from '@godwit/runtime';

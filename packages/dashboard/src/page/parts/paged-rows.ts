@@ -1,5 +1,5 @@
 /** Caches the pages of a long list, fetching each when it scrolls into view. */
-import { BoundedMap } from '@godwit/runtime';
+import { BoundedMap } from '@godwit/runtime/internal';
 import { signal } from '@preact/signals';
 import type { Page } from '../api/answers.ts';
 

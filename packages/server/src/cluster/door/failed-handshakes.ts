@@ -4,7 +4,7 @@
  */
 
 import type { RefusalLog } from '@godwit/broker';
-import { BoundedMap } from '@godwit/runtime';
+import { BoundedMap } from '@godwit/runtime/internal';
 import { type FailedHandshake, type NodeReport, nodesMax } from '../membership/peers.ts';
 
 /** Upper bound on the failures in one report. Further ones are recorded without an address. */

@@ -3,7 +3,8 @@
 import { schemasMax } from '@godwit/admin/schema-keys';
 import type { PayloadSchema } from '@godwit/broker';
 import { parseTopicFilter } from '@godwit/protocol';
-import { BoundedMap, systemClock } from '@godwit/runtime';
+import { systemClock } from '@godwit/runtime';
+import { BoundedMap } from '@godwit/runtime/internal';
 import { checkPayload } from '../../json-schema/check-payload.ts';
 import { compileSchema, type Validator } from '../../json-schema/compile-schema.ts';
 import type { SchemaConfig } from '../config.ts';

@@ -1,6 +1,6 @@
 /** When and why a client left: from the broker's recent departures, from its session, or from its presence record. */
 
-import { willWithdrawnText } from '@godwit/admin/wording';
+import { willWithdrawnText } from '@godwit/admin/internal';
 import type { Departure, PresenceRecord } from '@godwit/broker';
 import { systemClock } from '@godwit/runtime';
 import { api } from '../../api/api.ts';

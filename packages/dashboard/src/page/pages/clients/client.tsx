@@ -1,6 +1,6 @@
 /** The page of one client: its refusals, connection, subscriptions and queue. */
 
-import { offlineDeliveryText } from '@godwit/admin/wording';
+import { offlineDeliveryText } from '@godwit/admin/internal';
 import type { Session } from '../../api/answers.ts';
 import { api } from '../../api/api.ts';
 import { ago, fullTime } from '../../format/times.ts';

@@ -1,5 +1,5 @@
 /** Earlier alarms, unclean starts and lost connections, from the broker's record of events. */
-import { alarmCourse, lostAdvice, lostConnections, lostText } from '@godwit/admin/wording';
+import { alarmCourse, lostAdvice, lostConnections, lostText } from '@godwit/admin/internal';
 import type { ClientDepartures, RecordedAlarm } from '@godwit/broker/internal';
 import { systemClock } from '@godwit/runtime';
 import { api } from '../../api/api.ts';

@@ -1,5 +1,5 @@
 /** Lists the clients, flows, streams and work queues that get a topic's messages. */
-import { offlineDeliveryText } from '@godwit/admin/wording';
+import { offlineDeliveryText } from '@godwit/admin/internal';
 import type { ReceiverInfo } from '@godwit/broker/internal';
 import { useState } from 'preact/hooks';
 import { api } from '../../api/api.ts';

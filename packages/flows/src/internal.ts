@@ -1,0 +1,3 @@
+/** Names for Godwit's own packages. They may change in any release. */
+
+export { remoteLibraryFault } from './config/remote-warnings.ts';
