@@ -9,7 +9,7 @@ import { systemClock } from '@godwit/runtime';
 import { defaultConfig, type Server } from '@godwit/server';
 import { Fixture } from '@godwit/testkit/fixture';
 import type { Outcome } from '@godwit/testkit/program';
-import { godwit, portOf, ServerSite } from './harness.ts';
+import { godwit, launcher, portOf, ServerSite } from './harness.ts';
 
 suite('godwit ctl', { timeout: 900_000 }, () => {
   let server: Server;
@@ -33,6 +33,20 @@ suite('godwit ctl', { timeout: 900_000 }, () => {
     const where = ['--url', server.adminUrl ?? '', '--token-file', tokenFile];
     return godwit('ctl', command, ...where, ...rest).outcome;
   };
+
+  test('on a terminal, a missing login is reported before a new password is asked for', async t => {
+    const fixture = new Fixture(t);
+    const env = {
+      PATH: process.env.PATH,
+      HOME: fixture.folder,
+      NODE: process.execPath,
+      GODWIT: launcher,
+    };
+    const command = `"$NODE" "$GODWIT" ctl add-user ada --url ${server.adminUrl}`;
+    const type = (line: string) => fixture.spawn('script', ['-qec', line, '/dev/null'], { env });
+    match(await type(command).says(/401|Password/), /401/);
+    match(await type(`${command} --token-file ${tokenFile}`).says(/401|Password/), /Password/);
+  });
 
   test('lists, shows, publishes and kicks', async t => {
     const fixture = new Fixture(t);

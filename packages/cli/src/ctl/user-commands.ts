@@ -74,7 +74,7 @@ export const userCommands: readonly CtlCommand[] = [
     options: fieldOptions,
     async run(api, [name], values) {
       const fields = fieldsOf(name, values);
-      const secret = await passwordOf(values);
+      const secret = await passwordOf(api, values);
       await api.call('POST', '/users', {}, { name, ...fields, ...secret });
       if (values.generate) say(secret.password);
     },
@@ -95,7 +95,9 @@ export const userCommands: readonly CtlCommand[] = [
       const oldPasswordUntilMs = values.endOld ? null : keptUntilMs(values);
       const isOtherChange = values.endOld || Object.keys(fields).length > 0;
       const secret =
-        values.generate || values.keepOld || !isOtherChange ? await passwordOf(values) : undefined;
+        values.generate || values.keepOld || !isOtherChange
+          ? await passwordOf(api, values)
+          : undefined;
       await api.call('PATCH', userPath(name), {}, { ...fields, ...secret, oldPasswordUntilMs });
       if (values.generate) say(secret!.password);
     },
@@ -113,7 +115,12 @@ export const userCommands: readonly CtlCommand[] = [
   },
 ];
 
-async function passwordOf({ generate }: CtlValues): Promise<{ password: string; isRandom?: true }> {
+async function passwordOf(
+  api: AdminClient,
+  { generate }: CtlValues,
+): Promise<{ password: string; isRandom?: true }> {
+  // Nobody should type a password twice, and only then hear that they are not signed in.
+  if (!generate && process.stdin.isTTY) await api.call('GET', '/me');
   if (!generate) return { password: await promptedPassword() };
   return { password: (await import('@godwit/auth')).generatePassword(), isRandom: true };
 }

@@ -15,7 +15,7 @@ const login = { username: 'ada', password: 'secret' };
 async function serve(
   t: TestContext,
   unavailablePolicy: 'refuse' | 'close',
-  decide: (username: string | undefined) => 'accept' | 'refuse' | 'busy',
+  decide: (username: string | undefined, clientId: string) => 'accept' | 'refuse' | 'busy',
 ): Promise<string> {
   const fixture = new Fixture(t);
   const answers = {
@@ -27,7 +27,7 @@ async function serve(
     new Broker({
       unavailablePolicy,
       limits: { loopDelayMaxMs: 0 },
-      hooks: { authenticate: ({ username }) => answers[decide(username)] },
+      hooks: { authenticate: ({ username, clientId }) => answers[decide(username, clientId)] },
     }),
   );
   const place = { host: '127.0.0.1', port: 0 };
@@ -64,6 +64,16 @@ test('a busy answer does not count as the refusal of a client without a password
   let logins = 0;
   const url = await serve(t, 'refuse', () => (++logins === 2 ? 'busy' : 'accept'));
   await rejects(proveLogin(url, login), /accepted a client without a password/);
+});
+
+test('the client without a password says that it comes from setup', async t => {
+  let lastClientId = '';
+  const url = await serve(t, 'refuse', (name, clientId) => {
+    lastClientId = clientId;
+    return name ? 'accept' : 'refuse';
+  });
+  await proveLogin(url, login);
+  equal(lastClientId, 'godwit-setup-check');
 });
 
 test('a wrong password and a closed port fail at once', async t => {

@@ -51,7 +51,8 @@ export async function proveLogin(
   await visit(url, login, clock);
   if (login === undefined) return;
   try {
-    await visit(url, undefined, clock);
+    // The broker lists this refusal, so the identifier tells its owner who it was.
+    await visit(url, undefined, clock, 'godwit-setup-check');
   } catch (error) {
     if (error instanceof MqttError && error.code === ErrorCode.connectRefused) return;
     throw error;
@@ -60,13 +61,19 @@ export async function proveLogin(
 }
 
 /** Connects as a device does: an overloaded broker turns it away, and it comes back. */
-async function visit(url: string, credentials: Plan['login'], clock: Clock): Promise<void> {
+async function visit(
+  url: string,
+  credentials: Plan['login'],
+  clock: Clock,
+  clientId?: string,
+): Promise<void> {
   // The peer is our own broker on loopback, and `checkCertificate` has checked names and dates.
   const tls = url.startsWith('mqtts:') ? { rejectUnauthorized: false } : undefined;
   const endMs = clock.monotonicMs() + patienceMs;
   const retry = (error: MqttError): boolean => isBusy(error) && clock.monotonicMs() < endMs;
   try {
     await using client = createClient(url, {
+      clientId,
       credentials,
       tls,
       reconnect: { maxMs: 2_000, retry },
