@@ -1,7 +1,15 @@
 /** The trial of flows in a cluster: backlog, dead letters, identity and positions move with the home. */
 
 import { deepEqual, doesNotMatch, equal, match } from 'node:assert/strict';
-import { appendFileSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import {
+  appendFileSync,
+  globSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  statSync,
+  writeFileSync,
+} from 'node:fs';
 import { join } from 'node:path';
 import type { FlowStatus } from '@godwit/flows';
 import type { Machine } from '../machine.ts';
@@ -86,18 +94,22 @@ payload = '{"n": payload.n}'
     writeFileSync(lake, '');
     let home = await site.start();
     await publish(home, ['no object', ...numbers.map(n => ({ n, padding }))]);
-    const hasBacklog = (machine: Machine): boolean =>
-      readdirSync(machine.path('data'), { recursive: true }).some(name =>
-        name.includes('flow-up-'),
-      );
-    await until('all nodes have the backlog', () => site.machines.every(hasBacklog));
+    const backlogOf = (machine: Machine): string[] => globSync(machine.path('data/**/flow-up-*'));
+    // A file that has no whole chunk yet would stay, empty, for the next backlog.
+    const hasChunk = (file: string): boolean => statSync(file).size > 4 * padding.length;
+    await until('all nodes have the backlog', () =>
+      site.machines.every(one => backlogOf(one).some(hasChunk)),
+    );
     home.node.signal('SIGSTOP');
     rmSync(lake);
     home = await takeOver(home);
     await drained(home);
     deepEqual(numbersIn(join(lake, 'up')), numbers);
     await publish(home, [{ n: 100 }]);
-    await until('the backlog is gone on all nodes', () => !site.machines.some(hasBacklog));
+    await until(
+      'the backlog is gone on all nodes',
+      () => site.machines.flatMap(backlogOf).length === 0,
+    );
 
     await publish(home, [{ n: 101 }]);
     home = await takeOver(home);

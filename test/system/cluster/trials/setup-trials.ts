@@ -219,7 +219,7 @@ export const setupTrials: Trials = {
     }
   },
 
-  async flows(site) {
+  async 'flow-to-a-late-broker'(site) {
     const [a] = site.machines;
     const flow =
       '[remotes.far]\nurl = "mqtt://192.0.2.50:2883"\n[[flows]]\nname = "out"\nfrom = "queued"\nto = "far:arrived"\n';
