@@ -222,6 +222,22 @@ test('a machine warns of its disk, is set aside, and returns when it is needed o
   await cluster.connect(victim, 'device');
 });
 
+test('a machine that answers late stays in service while its traffic explains that', async t => {
+  await using cluster = new Machines(settings);
+  await cluster.start(t);
+  const {
+    home,
+    doors: [victim],
+  } = cluster;
+  for (const name of cluster.names)
+    cluster.condition(name).isLate = server => (name === victim) !== (server === victim);
+  cluster.condition(victim).trafficBytes = 1e6;
+  await cluster.pass(20_000);
+  equal(cluster.asideAt(home), undefined);
+  cluster.condition(victim).trafficBytes = 0;
+  await cluster.until(() => cluster.asideAt(home) === victim);
+});
+
 test('a machine that is set aside runs the homes when the other nodes die', async t => {
   await using cluster = new Machines(settings);
   await cluster.start(t);

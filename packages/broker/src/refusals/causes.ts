@@ -199,7 +199,7 @@ export const causes: Readonly<Record<RefusalCause, CauseInfo>> = {
   },
   administrator: {
     reason: 'An administrator disconnected the client.',
-    advice: 'godwit ctl audit shows who did.',
+    advice: 'godwit ctl audit shows who did. A cluster also does it when it sets a machine aside.',
     codes: [ReasonCode.administrativeAction, ReasonCode.useAnotherServer, ReasonCode.serverMoved],
   },
   other: {

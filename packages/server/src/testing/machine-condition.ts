@@ -8,6 +8,8 @@ export class MachineCondition {
   freeBytes = 90e9;
   syncMs = 0;
   diskError: string | null = null;
+  /** The bytes that the machine sends and receives in a second. */
+  trafficBytes = 0;
   /** Each timer of the node fires this much too late. */
   timerLagMs = 0;
   /** No timer of the node fires until `mend`. */
@@ -31,7 +33,11 @@ export class MachineCondition {
       close: async () => {},
     };
     const space = async () => ({ freeBytes: this.freeBytes, totalBytes: 100e9 });
-    this.sensors = { disk: { space, open: async () => file }, readCpuMs: () => 0 };
+    this.sensors = {
+      disk: { space, open: async () => file },
+      readCpuMs: () => 0,
+      readTrafficBytes: () => (this.trafficBytes * clock.monotonicMs()) / 1000,
+    };
     this.clock = {
       wallMs: () => clock.wallMs(),
       monotonicMs: () => clock.monotonicMs(),

@@ -60,6 +60,13 @@ class Scene {
   }
 }
 
+/** All links of b are late, while the other machines carry `othersBytes`. */
+const lateLine = (trafficBytes: number, othersBytes: number, unlinked: string[] = []) => ({
+  a: { lagging: ['b'], trafficBytes: othersBytes },
+  b: { lagging: ['a', 'c'], trafficBytes, unlinked },
+  c: { lagging: ['b'] },
+});
+
 const findings: [title: string, health: ByNode<NodeHealth>, aside?: string][] = [
   ['one slow disk', { b: slow }, 'b'],
   ['one slow sync', { b: { syncsMs: [1, 900, 900] } }],
@@ -84,6 +91,15 @@ const findings: [title: string, health: ByNode<NodeHealth>, aside?: string][] = 
   ['an overloaded home that takes no link', { a: late, b: { unlinked: ['a'] }, c: late }],
   ['a home that nobody reaches', { b: { unlinked: ['a'] }, c: { unlinked: ['a'] } }, 'a'],
   ['a lossy link', { b: { lagging: ['c'] }, c: { lagging: ['b'] } }, 'c'],
+  ['a line that is full', lateLine(250_000, 250_000)],
+  ['a lossy line with little traffic', lateLine(249_999, 0), 'b'],
+  ['a lossy line beside a busier machine', lateLine(1e6, 2e6), 'b'],
+  ['a busy machine that cannot link', lateLine(1e6, 0, ['a']), 'b'],
+  [
+    'one lossy link of a busy machine',
+    { b: { lagging: ['c'], trafficBytes: 1e6 }, c: { lagging: ['b'] } },
+    'c',
+  ],
   ['a slow log server', { a: { lagging: ['c'] }, b: { lagging: ['c'] } }],
   ['three bad links', { a: { unlinked: ['b'] }, b: { unlinked: ['c'] }, c: { unlinked: ['a'] } }],
 ];

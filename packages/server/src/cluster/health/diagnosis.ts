@@ -7,6 +7,8 @@ const slowSyncMs = 200;
 const hungSyncMs = 5_000;
 /** A slow disk stands out if it takes this many times as long as each other machine's. */
 const slowFactor = 4;
+/** Less traffic than this in a second fills no line on which a cluster can work. */
+const fullLineBytesMin = 250_000;
 
 /** A node that is running and has joined. */
 export interface Patient extends NodeHealth {
@@ -130,12 +132,24 @@ function badLinks(patients: readonly Patient[]): [string, string][] {
   });
 }
 
+/** The machine with the most traffic answers late because of that load, which would only move on. */
+function hasFullLine(node: string, patients: readonly Patient[]): boolean {
+  const bytes = patients.find(one => one.node === node)?.trafficBytes ?? 0;
+  return (
+    bytes >= fullLineBytesMin &&
+    patients.every(
+      ({ unlinked, trafficBytes = 0 }) => unlinked.length === 0 && trafficBytes <= bytes,
+    )
+  );
+}
+
 function linkSickness(
   links: readonly [string, string][],
   { patients, aside, first }: DiagnosisFacts,
 ): Sickness | null {
   const ends = links[0]?.filter(end => links.every(link => link.includes(end))) ?? [];
   if (ends.length === 0) return null;
+  if (ends.length === 1 && hasFullLine(ends[0], patients)) return null;
   if (ends.length === 1)
     return { node: ends[0], cause: 'link', description: 'its links to other nodes fail' };
   // Either end of a single link would do. The first home stays, unless no other node reaches it.

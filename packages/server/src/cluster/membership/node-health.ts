@@ -31,6 +31,8 @@ export interface NodeHealth {
   readonly unlinked: readonly string[];
   /** The nodes whose log servers often answer this node late, or not at all. */
   readonly lagging: readonly string[];
+  /** The bytes that the machine sends and receives in a second. It is measured only while a node lags. */
+  readonly trafficBytes?: number | undefined;
   /** The nodes that are away for the second time in a short while, or have just been. */
   readonly unsteady: readonly string[];
 }
@@ -55,5 +57,6 @@ export const healthSchema: z.ZodType<NodeHealth> = z.object({
   hungThread: z.string().optional(),
   unlinked: z.array(z.string()),
   lagging: z.array(z.string()),
+  trafficBytes: z.number().optional(),
   unsteady: z.array(z.string()),
 });

@@ -11,6 +11,7 @@ import { isAlmostFull, neededRoom } from '../health/disk-room.ts';
 import { LogServerPause, stopsLogServer } from '../health/log-server-pause.ts';
 import { PaceMeter } from '../health/pace-meter.ts';
 import { PeerHistory } from '../health/peer-history.ts';
+import { TrafficMeter } from '../health/traffic-meter.ts';
 import type { NodeHealth } from '../membership/node-health.ts';
 import type { NodeReport } from '../membership/peers.ts';
 
@@ -19,10 +20,12 @@ export interface Sensors {
   readonly disk: CheckedDisk;
   /** Returns the CPU time that the main thread has used. */
   readonly readCpuMs: () => number;
+  /** Returns the bytes that the machine has sent and received. */
+  readonly readTrafficBytes: () => number;
 }
 
 export interface HealthOptions {
-  /** Measure the node's disk and CPU time. Default: those of this machine. */
+  /** Measure the node's disk, CPU time and traffic. Default: those of this machine. */
   readonly sensors?: Sensors;
   /** Stops the log server that runs beside this node, or lets it run. It is called once a second. */
   readonly pauseLogServer?: (isPaused: boolean) => void;
@@ -37,6 +40,7 @@ export class HealthWatch {
   readonly meter: PaceMeter;
   readonly #parts: NodeParts;
   readonly #homes: NodeHomes;
+  readonly #traffic: TrafficMeter;
   readonly #history = new PeerHistory();
   readonly #judge = new AsideJudge();
   readonly #pause = new LogServerPause();
@@ -48,6 +52,7 @@ export class HealthWatch {
     this.#homes = homes;
     this.disk = new DiskCheck(sensors?.disk ?? diskOf(parts.dataDir), parts.clock);
     this.meter = new PaceMeter(parts.clock, sensors?.readCpuMs);
+    this.#traffic = new TrafficMeter(sensors?.readTrafficBytes);
   }
 
   /** Says why a sick machine is not set aside, or how far a probation is; null if neither applies. */
@@ -74,6 +79,7 @@ export class HealthWatch {
     const known = [roomBytes, this.disk.space?.freeBytes].filter(bytes => bytes !== undefined);
     if (role !== 'starting') this.#history.note(this.#parts.peers.reports, servers, server?.name);
     this.#warnOfDisk(roomBytes);
+    const { lagging, unsteady } = this.#history;
     this.health = {
       server: server?.name,
       isServerDown: server !== undefined && server.error !== null,
@@ -83,8 +89,9 @@ export class HealthWatch {
       pace: all.find(({ latePace }) => latePace)?.latePace ?? doors?.latePace ?? this.meter.pace,
       hungThread: doors?.hungThread,
       unlinked: [...new Set(all.flatMap(({ parts }) => parts.watch.unlinkedNode ?? []))],
-      lagging: this.#history.lagging,
-      unsteady: this.#history.unsteady,
+      lagging,
+      trafficBytes: this.#traffic.measure(lagging.length > 0),
+      unsteady,
     };
   }
 

@@ -1,0 +1,44 @@
+/** Measures how much this machine sends and receives, which tells a full line from a faulty one. */
+import { readFileSync } from 'node:fs';
+
+const secondsKept = 5;
+
+/** Adds up the bytes received and sent in Linux's table of network interfaces, without loopback. */
+export function trafficIn(table: string): number {
+  return table
+    .split('\n')
+    .slice(2)
+    .map(line => line.trim().split(/[:\s]+/))
+    .filter(([name]) => name !== '' && name !== 'lo')
+    .reduce((sum, columns) => sum + Number(columns[1]) + Number(columns[9]), 0);
+}
+
+/** Returns 0 on systems that have no such table. */
+function machineTraffic(): number {
+  try {
+    return trafficIn(readFileSync('/proc/self/net/dev', 'latin1'));
+  } catch {
+    return 0;
+  }
+}
+
+export class TrafficMeter {
+  readonly #readBytes: () => number;
+  #totals: readonly number[] = [];
+
+  constructor(readBytes: () => number = machineTraffic) {
+    this.#readBytes = readBytes;
+  }
+
+  /**
+   * Call it once a second. It reads nothing unless `isWanted`.
+   * @returns the bytes in each of the last seconds on average; undefined until there are two readings
+   */
+  measure(isWanted: boolean): number | undefined {
+    this.#totals = isWanted ? [...this.#totals.slice(-secondsKept), this.#readBytes()] : [];
+    const seconds = this.#totals.length - 1;
+    return seconds > 0
+      ? Math.round((this.#totals[seconds] - this.#totals[0]) / seconds)
+      : undefined;
+  }
+}
