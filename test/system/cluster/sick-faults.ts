@@ -178,3 +178,11 @@ export const faults: Readonly<Record<string, Fault>> = {
     problem: /is set aside because it gets too little CPU time/,
   },
 };
+
+/** Lets a machine send at most 4 Mbit/s. */
+export async function narrowLine(machine: Machine): Promise<void> {
+  const shape = 'qdisc add dev eth0 root tbf rate 4mbit burst 32kb latency 300ms';
+  const tc = machine.service('tc', ...shape.split(' '));
+  tc.start();
+  equal(await tc.exited, 0, tc.output);
+}

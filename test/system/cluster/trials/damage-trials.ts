@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { NatsLogs } from '@godwit/cluster-nats';
 import { systemClock as clock } from '@godwit/runtime';
 import { type Machine, Service } from '../machine.ts';
+import { narrowLine } from '../sick-faults.ts';
 import { clientOf, type Site, until } from '../site.ts';
 import { expectQueued, queue, type Trials, within } from '../trial.ts';
 
@@ -95,12 +96,7 @@ export const damageTrials: Trials = {
     const home = await site.start();
     await queue(home);
     const bystander = await clientOf(home);
-    const shape = 'qdisc add dev eth0 root tbf rate 4mbit burst 32kb latency 300ms'.split(' ');
-    for (const machine of site.machines) {
-      const tc = machine.service('tc', ...shape);
-      tc.start();
-      equal(await tc.exited, 0, tc.output);
-    }
+    for (const machine of site.machines) await narrowLine(machine);
     const firmware = 'x'.repeat(2_000_000);
     const writer = await clientOf(home);
     await within(40, '2 MB are stored', writer.publishAsync('queued', firmware, { qos: 2 }));

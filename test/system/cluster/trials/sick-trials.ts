@@ -1,5 +1,6 @@
 /** Trials in which one machine or one link is faulty but not dead, and one in which none is. */
 import { doesNotMatch, equal, ok } from 'node:assert/strict';
+import { randomBytes } from 'node:crypto';
 import { writeFileSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
 import { systemClock as clock, sleep } from '@godwit/runtime';
@@ -10,8 +11,8 @@ import { HomesLoad } from '../homes-load.ts';
 import { balanced, configure, shareMapAt } from '../homes-site.ts';
 import { type Machine, threadCount, token } from '../machine.ts';
 import { expectOpen } from '../operator.ts';
-import { type Fault, faults, leaveFree, mountVolume } from '../sick-faults.ts';
-import { type Site, until } from '../site.ts';
+import { type Fault, faults, leaveFree, mountVolume, narrowLine } from '../sick-faults.ts';
+import { clientOf, type Site, until } from '../site.ts';
 import { type Trials, within } from '../trial.ts';
 
 /** The machine that runs the first home, and another that leads logs. */
@@ -175,6 +176,22 @@ export const sickTrials: Trials = {
     await within(40, 'clients were served again', load.flows());
     await expectOpen(victim, true);
     await load.settle();
+  },
+
+  /** Large messages fill the slow lines of all machines in turn, for over a minute. */
+  async 'full-lines-of-all'(site) {
+    await formCluster(site);
+    await balanced(site.machines, homeCount);
+    const clients = await Promise.all(
+      site.machines.map(one => clientOf(one, { reconnectPeriod: 1_000 })),
+    );
+    await clients[0].subscribeAsync('firmware', { qos: 1 });
+    for (const machine of site.machines) await narrowLine(machine);
+    for (let round = 0; round < 12; round += 1) {
+      clients[round % 3].publish('firmware', randomBytes(1e6), { qos: 1, retain: round % 2 === 0 });
+      await sleep(clock, 6_000);
+      for (const { node } of site.machines) doesNotMatch(node.output, /a node aside/);
+    }
   },
 
   /** `BUSY_LOOPS` programs take the CPU from all machines alike, for `MINUTES`. */

@@ -61,9 +61,9 @@ class Scene {
 }
 
 /** All links of b are late, while the other machines carry `othersBytes`. */
-const lateLine = (trafficBytes: number, othersBytes: number, unlinked: string[] = []) => ({
+const lateLine = (trafficBytes: number, othersBytes: number) => ({
   a: { lagging: ['b'], trafficBytes: othersBytes },
-  b: { lagging: ['a', 'c'], trafficBytes, unlinked },
+  b: { lagging: ['a', 'c'], trafficBytes },
   c: { lagging: ['b'] },
 });
 
@@ -91,10 +91,10 @@ const findings: [title: string, health: ByNode<NodeHealth>, aside?: string][] = 
   ['an overloaded home that takes no link', { a: late, b: { unlinked: ['a'] }, c: late }],
   ['a home that nobody reaches', { b: { unlinked: ['a'] }, c: { unlinked: ['a'] } }, 'a'],
   ['a lossy link', { b: { lagging: ['c'] }, c: { lagging: ['b'] } }, 'c'],
-  ['a line that is full', lateLine(250_000, 250_000)],
+  ['a line that is full', lateLine(250_000, 500_000)],
   ['a lossy line with little traffic', lateLine(249_999, 0), 'b'],
-  ['a lossy line beside a busier machine', lateLine(1e6, 2e6), 'b'],
-  ['a busy machine that cannot link', lateLine(1e6, 0, ['a']), 'b'],
+  ['a lossy line beside a much busier machine', lateLine(1e6, 2.1e6), 'b'],
+  ['a slow disk behind a full line', { b: { ...slow, ...lateLine(1e6, 0).b } }, 'b'],
   [
     'one lossy link of a busy machine',
     { b: { lagging: ['c'], trafficBytes: 1e6 }, c: { lagging: ['b'] } },
@@ -142,6 +142,16 @@ for (const [at, [reason, changes, health]] of obstacles.entries()) {
     equal(scene.judge.note, null);
   });
 }
+
+test('bad links do not count for 30 s after a line was full', () => {
+  const [scene, badLink] = [new Scene(), { c: { unlinked: ['a'] } }];
+  scene.pass(1, lateLine(1e6, 0));
+  scene.pass(29, badLink);
+  equal(scene.judge.note, 'the network of node b seems too slow for its traffic');
+  scene.pass(1, badLink);
+  equal(scene.judge.note, null);
+  deepEqual([scene.pass(4, badLink), scene.pass(1, badLink)], [undefined, 'c']);
+});
 
 test('a passing fault sets nobody aside', () => {
   const scene = new Scene();

@@ -13,6 +13,8 @@ const secondsKept = 10;
 const lastingSeconds = 6;
 /** These causes are no passing noise, so they count sooner. */
 const soonerSeconds: Partial<Record<Sickness['cause'], number>> = { 'disk-full': 1, unsteady: 2 };
+/** Bad links do not count for this long after a line was full, because the load would only move on. */
+const fullLineSeconds = 30;
 /** A machine returns once the others have needed it for this long. */
 const neededSecondsMax = 5;
 const probationSeconds = { first: 30, max: 1_800 };
@@ -39,6 +41,8 @@ export class AsideJudge {
   #seconds = { node: '', well: 0, needed: 0 };
   /** For how long there have been symptoms for which no single machine is to blame. */
   #sharedSeconds = 0;
+  /** The node whose line was full last, and for how long bad links still do not count. */
+  #fullLine = { node: '', secondsLeft: 0 };
   /** The last report of each node of the cluster, also of one that is silent now. */
   #lastReports: ReadonlyMap<string, NodeReport> = new Map();
 
@@ -47,10 +51,13 @@ export class AsideJudge {
     const { record, wallMs } = facts;
     const { aside, returns = [] } = record;
     const diagnosis = this.#diagnose(facts);
-    const sickness = this.#lasting(diagnosis.sickness);
+    const isExcused = this.#wasLineFull(diagnosis) && diagnosis.sickness?.cause === 'link';
+    const sickness = this.#lasting(isExcused ? null : diagnosis.sickness);
     if (this.#seconds.node !== aside?.node)
       this.#seconds = { node: aside?.node ?? '', well: 0, needed: 0 };
     this.note = this.#noteOnSharedFault(diagnosis, aside);
+    if (this.#fullLine.secondsLeft > 0)
+      this.note ??= `the network of node ${this.#fullLine.node} seems too slow for its traffic`;
     // A cause that stops the machine's log server replaces a milder one that was found earlier.
     if (
       aside &&
@@ -97,6 +104,12 @@ export class AsideJudge {
     if (this.#sharedSeconds < lastingSeconds) return null;
     const list = inService.map(({ node, description }) => `${node} (${description})`).sort();
     return `these nodes stay in service because other machines are not clearly better: ${list.join(', ')}`;
+  }
+
+  #wasLineFull({ withFullLine: node }: Diagnosis): boolean {
+    if (node === undefined) this.#fullLine.secondsLeft -= 1;
+    else this.#fullLine = { node, secondsLeft: fullLineSeconds };
+    return this.#fullLine.secondsLeft > 0;
   }
 
   #lasting(sickness: Sickness | null): Sickness | null {

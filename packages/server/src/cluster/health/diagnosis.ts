@@ -31,6 +31,8 @@ export interface Diagnosis {
   readonly symptoms: readonly Sickness[];
   /** The nodes at the ends of bad links. */
   readonly badlyLinked: readonly string[];
+  /** A node whose traffic makes most of its links late. */
+  readonly withFullLine: string | undefined;
 }
 
 export interface DiagnosisFacts {
@@ -57,7 +59,11 @@ export function diagnose(facts: DiagnosisFacts): Diagnosis {
     ...absent.flatMap(node => unsteadiness(node, patients) ?? []),
   ];
   const links = badLinks(patients);
-  const found = { symptoms, badlyLinked: [...new Set(links.flat())] };
+  const found = {
+    symptoms,
+    badlyLinked: [...new Set(links.flat())],
+    withFullLine: withFullLine(patients),
+  };
   if (symptoms.length === 0) return { ...found, sickness: linkSickness(links, facts) };
   const [{ isBetter, ...sickness }] = symptoms;
   const standsOut =
@@ -132,15 +138,14 @@ function badLinks(patients: readonly Patient[]): [string, string][] {
   });
 }
 
-/** The machine with the most traffic answers late because of that load, which would only move on. */
-function hasFullLine(node: string, patients: readonly Patient[]): boolean {
-  const bytes = patients.find(one => one.node === node)?.trafficBytes ?? 0;
-  return (
-    bytes >= fullLineBytesMin &&
-    patients.every(
-      ({ unlinked, trafficBytes = 0 }) => unlinked.length === 0 && trafficBytes <= bytes,
-    )
-  );
+/** A faulty line carries little, so a late one that carries about as much as the others is full. */
+function withFullLine(patients: readonly Patient[]): string | undefined {
+  const mostBytes = Math.max(...patients.map(({ trafficBytes = 0 }) => trafficBytes));
+  return patients.find(
+    ({ lagging, trafficBytes = 0 }) =>
+      lagging.length > patients.length / 2 &&
+      trafficBytes >= Math.max(fullLineBytesMin, mostBytes / 2),
+  )?.node;
 }
 
 function linkSickness(
@@ -149,7 +154,6 @@ function linkSickness(
 ): Sickness | null {
   const ends = links[0]?.filter(end => links.every(link => link.includes(end))) ?? [];
   if (ends.length === 0) return null;
-  if (ends.length === 1 && hasFullLine(ends[0], patients)) return null;
   if (ends.length === 1)
     return { node: ends[0], cause: 'link', description: 'its links to other nodes fail' };
   // Either end of a single link would do. The first home stays, unless no other node reaches it.
