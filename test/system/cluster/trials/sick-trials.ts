@@ -1,5 +1,5 @@
 /** Trials in which one machine or one link is faulty but not dead, and one in which none is. */
-import { doesNotMatch, equal, ok } from 'node:assert/strict';
+import { doesNotMatch, equal, fail, ok } from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
 import { writeFileSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
@@ -41,7 +41,8 @@ async function formCluster(site: Site, volumeBytes?: number): Promise<void> {
   const [first, second, third] = site.machines;
   writeFileSync(first.path('token'), token);
   writeFileSync(first.path('godwit.toml'), settings);
-  const [, TOKEN] = /join (\S+)\n/.exec(await fleet.run(first, 'cluster', 'init', '--no-start'))!;
+  const said = await fleet.run(first, 'cluster', 'init', '--no-start');
+  const [, TOKEN] = /join (\S+)\n/.exec(said) ?? fail(said);
   // The load expects the will of each connection that breaks.
   first.edit('godwit.toml', /willGraceSeconds = \d+/, 'rebalanceSeconds = 1');
   await fleet.enrol(first, ['serve', '-c', 'godwit.toml'], /listening/);
