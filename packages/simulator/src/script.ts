@@ -73,6 +73,8 @@ export class Script {
     const world = this.#world;
     world.trace.add('finish');
     await world.recover();
+    // The queue of a feature's absent client can fill a home's log, and so hold all messages up.
+    for (const feature of world.features) feature.reconnect?.();
     await world.advance(3000);
     for (const client of world.clients) world.bringBack(client);
     await world.advance(10_000);

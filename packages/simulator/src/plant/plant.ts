@@ -128,8 +128,12 @@ export class Plant implements Feature {
     this.isCalm = true;
   }
 
-  open(): string[] {
+  reconnect(): void {
     this.#connect(1);
+  }
+
+  open(): string[] {
+    this.reconnect();
     return [];
   }
 

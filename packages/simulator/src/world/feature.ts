@@ -13,6 +13,8 @@ export interface Feature {
   readonly actions?: readonly Action[];
   /** Ends the feature's faults and restrictions. */
   calm?(): void;
+  /** Brings the feature's absent clients back. */
+  reconnect?(): void;
   /** The promises that are not fulfilled yet. A calm world has to fulfil them within minutes. */
   open?(): string[] | Promise<string[]>;
   /** Runs once, when all promises are fulfilled. It may check more, and clears up what raises alarms. */
