@@ -84,7 +84,11 @@ export class MeshHome implements Mesh {
     const local = new LocalInterest(table);
     const requests = new Requests(table);
     const barriers = new Barriers(table, local, requests);
-    const pages = new RetainedPages(table, requests, barriers);
+    const pages = new RetainedPages(
+      table,
+      requests,
+      asker => barriers.catchingUp ?? this.#merge.caughtUp(asker),
+    );
     const searches = new RetainedSearches(table, pages, barriers);
     const keptCopies = new KeptCopies(table, requests);
     const openCopies = new OpenCopies(table, requests, keptCopies);

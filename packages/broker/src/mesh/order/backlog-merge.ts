@@ -49,6 +49,8 @@ export class BacklogMerge {
   readonly #backlogs = new Map<Peer, Backlog>();
   /** All leases have ended, so the next sign of a peer begins a merge. */
   #isCutOff = false;
+  /** The merge that runs after this home was cut off; null while none does. */
+  #returning: Promise<void> | null = null;
   #progressAtMs = 0;
 
   constructor(table: PeerTable, requests: Requests) {
@@ -82,6 +84,16 @@ export class BacklogMerge {
     this.onLease();
   }
 
+  /**
+   * After this home was cut off, resolves when it has the peers' backlogs, or after two leases.
+   * @param asker the home that wants to read this home's retained messages
+   */
+  caughtUp(asker: string): Promise<unknown> | null {
+    const { settings, timers } = this.#table;
+    if (asker !== settings.self) this.#onPeerHeard();
+    return this.#returning && timers.atMost(2 * settings.leaseMs, this.#returning);
+  }
+
   /** Stops waiting for the peers that have no link, unless no message waits for them. */
   skipUnlinked(): void {
     if (this.bytes === 0) return;
@@ -94,11 +106,11 @@ export class BacklogMerge {
     const { peers } = this.#table;
     if (this.#backlogs.size > 0) return;
     if (peers.values().every(({ isKnown }) => !isKnown)) this.#isCutOff = peers.size > 1;
-    else if (this.#isCutOff) void this.run();
+    else this.#onPeerHeard();
   }
 
   receive(peer: Peer, forwarded: ForwardedMessage): void {
-    if (this.#isCutOff) void this.run();
+    this.#onPeerHeard();
     const backlog = this.#backlogs.get(peer);
     const isQos0 = forwarded.lane === Lane.none;
     if (backlog === undefined || backlog.isSkipped || !(isQos0 || peer.inbox.isOpen)) {
@@ -117,6 +129,13 @@ export class BacklogMerge {
   forget(peer: Peer): void {
     const items = this.#backlogs.get(peer)?.numbered;
     while (items?.length) this.#shift(items);
+  }
+
+  #onPeerHeard(): void {
+    if (!this.#isCutOff) return;
+    this.#returning = this.run().then(() => {
+      this.#returning = null;
+    });
   }
 
   #skip(backlog: Backlog): void {

@@ -76,6 +76,25 @@ for (const home of homes) {
   });
 }
 
+for (const third of ['dead', 'running', 'absent']) {
+  test(`a new subscriber gets the value that waited for a cut-off home, while a third is ${third}`, async () => {
+    const world = await meshWorld(third === 'absent' ? ['a', 'b'] : homes);
+    const topic = world.keyOn('a', 'mode/');
+    const writer = await world.connected(world.keyOn('b', 'pub'));
+    writer.send(publishOf(topic, 'old', { qos: 1, retain: true }));
+    await world.clock.advance(1000);
+    if (third === 'dead') world.crash('c');
+    world.isolate('a');
+    await world.clock.advance(10_000);
+    writer.send(publishOf(topic, 'new', { qos: 1, retain: true }));
+    await world.clock.settle();
+    world.isolated.clear();
+    const display = await world.connected(world.keyOn('b', 'display'));
+    await Promise.all([subscribe(display, 'mode/#', { qos: 1 }), world.clock.advance(10_000)]);
+    deepEqual(await textsAt(display), ['new']);
+  });
+}
+
 test('a repeat spares QoS 2, No Local, shared groups and readers', async () => {
   const world = await meshWorld(homes, { broker: { readers: { all: { filters: ['mode'] } } } });
   const rows = [

@@ -8,7 +8,6 @@ import { homeOf } from '../../shares/share-map.ts';
 import { PageTurns } from '../peers/page-turns.ts';
 import type { PeerTable } from '../peers/peer-table.ts';
 import { noBytes, type Requests } from '../peers/requests.ts';
-import type { Barriers } from '../traffic/barriers.ts';
 import { entryOf, viewOf } from '../wire/carried-entry.ts';
 import { demand, readParcel, writeParcel } from '../wire/frames.ts';
 
@@ -43,14 +42,19 @@ export class RetainedPages {
   #steps = 0;
   readonly #pages = new Serializer();
 
-  constructor(table: PeerTable, requests: Requests, barriers: Barriers) {
+  /** @param caughtUp holds a search back while newer values wait for this home after its absence */
+  constructor(
+    table: PeerTable,
+    requests: Requests,
+    caughtUp: (asker: string) => Promise<unknown> | null,
+  ) {
     this.#table = table;
     this.#requests = requests;
     // A peer may still hold a cursor of this home's previous run.
     this.#lastCursor = table.context.clock.steadyMs() * 1000;
     const turns = new PageTurns(table);
     requests.serve('$retained', async (body, from) => {
-      await barriers.catchingUp;
+      await caughtUp(from);
       const [[filter, cursor, isOwnPresence]] = readParcel<[string, number, boolean?]>(body);
       return await turns.run(from, isLate =>
         this.#inTurn(() =>
