@@ -189,6 +189,8 @@ export class Order implements Feature {
     const nowMs = clock.wallMs();
     if (backbone?.isWhole === false || machines.some(({ hasRoom }) => !hasRoom))
       this.#faultAtMs = nowMs;
+    // A link can be cut and healed between two samples.
+    if (backbone !== null) this.#faultAtMs = Math.max(this.#faultAtMs, backbone.healedAtMs);
     for (const { name } of machines.filter(({ isReady }) => !isReady)) {
       if (this.#downAtMs.get(name) !== nowMs - sampleMs) this.#onDown(name);
       this.#downAtMs.set(name, nowMs);

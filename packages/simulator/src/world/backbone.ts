@@ -21,6 +21,8 @@ export class Backbone {
   onChange: () => void = () => {};
   /** No link was frozen and no home cut off since the last {@link heal}. */
   isWhole = true;
+  /** The true time at which the last fault ended. */
+  healedAtMs: number = Number.NEGATIVE_INFINITY;
   readonly #clock: Clock;
   readonly #random: SeededRandom;
   readonly #trace: Trace;
@@ -91,6 +93,7 @@ export class Backbone {
     if (this.isWhole) return;
     this.#trace.add('heal');
     this.isWhole = true;
+    this.healedAtMs = this.#clock.wallMs();
     this.#cutOff = new Set();
     for (const link of this.network.links) for (const way of directions) link.thaw(way);
   }
