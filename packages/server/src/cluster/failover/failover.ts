@@ -63,6 +63,7 @@ export class Failover {
   #copiedMs = 0;
   #dueSinceMs: number | null = null;
   #hasFailed = false;
+  #wasAsideForDisk = false;
 
   constructor(parts: HomeParts) {
     this.#parts = parts;
@@ -124,6 +125,7 @@ export class Failover {
     const isStopping = (): boolean => stopping.aborted || door.isStopping;
     try {
       while (!isStopping()) {
+        this.#forgiveMendedDisk();
         const copy = await this.#follow();
         await this.#preload.tend(copy);
         if (door.routes.to(home) !== null) this.#hasFailed = false;
@@ -164,6 +166,16 @@ export class Failover {
 
   get #isCopyLate(): boolean {
     return this.#parts.clock.monotonicMs() - this.#copiedMs > copyAlarmMs;
+  }
+
+  /** A term that the disk has ended no longer counts once the cluster has taken the machine back. */
+  #forgiveMendedDisk(): void {
+    const { isSetAside } = this;
+    if (this.#wasAsideForDisk && !isSetAside) {
+      this.distrustedUntilMs = 0;
+      this.#parts.alarms.set('term', null);
+    }
+    this.#wasAsideForDisk = isSetAside && this.#parts.firstRecord()?.aside?.cause === 'disk-failed';
   }
 
   /** Returns the copy if it is up to date. */
