@@ -11,7 +11,7 @@ import { Order } from './order.ts';
 class Homes {
   readonly clock = new VirtualClock();
   readonly machines = ['a', 'w', 'other'].map(name => ({ name, isReady: true, hasRoom: true }));
-  readonly backbone = { isWhole: true };
+  readonly backbone = { isWhole: true, healedAtMs: Number.NEGATIVE_INFINITY };
   readonly switches = new Set<string>();
   readonly faults: string[] = [];
   readonly lines: string[] = [];
