@@ -84,11 +84,9 @@ export class MeshHome implements Mesh {
     const local = new LocalInterest(table);
     const requests = new Requests(table);
     const barriers = new Barriers(table, local, requests);
-    const pages = new RetainedPages(
-      table,
-      requests,
-      asker => barriers.catchingUp ?? this.#merge.caughtUp(asker),
-    );
+    const caughtUp = (asker: string): Promise<unknown> | null =>
+      barriers.catchingUp ?? this.#merge.caughtUp(asker);
+    const pages = new RetainedPages(table, requests, caughtUp);
     const searches = new RetainedSearches(table, pages, barriers);
     const keptCopies = new KeptCopies(table, requests);
     const openCopies = new OpenCopies(table, requests, keptCopies);
