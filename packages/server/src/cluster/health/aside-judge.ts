@@ -13,7 +13,7 @@ const secondsKept = 10;
 const lastingSeconds = 6;
 /** These causes are no passing noise, so they count sooner. */
 const soonerSeconds: Partial<Record<Sickness['cause'], number>> = { 'disk-full': 1, unsteady: 2 };
-/** Bad links do not count for this long after a line was full, because the load would only move on. */
+/** After traffic has filled a machine's network, no machine is set aside for its links for this long. */
 const fullLineSeconds = 30;
 /** A machine returns once the others have needed it for this long. */
 const neededSecondsMax = 5;

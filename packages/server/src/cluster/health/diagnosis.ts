@@ -138,7 +138,7 @@ function badLinks(patients: readonly Patient[]): [string, string][] {
   });
 }
 
-/** A faulty line carries little, so a late one that carries about as much as the others is full. */
+/** Finds a node that answers late although it carries much traffic. A faulty network carries little. */
 function withFullLine(patients: readonly Patient[]): string | undefined {
   const mostBytes = Math.max(...patients.map(({ trafficBytes = 0 }) => trafficBytes));
   return patients.find(

@@ -13,7 +13,7 @@ export function trafficIn(table: string): number {
     .reduce((sum, columns) => sum + Number(columns[1]) + Number(columns[9]), 0);
 }
 
-/** Returns 0 on systems that have no such table. */
+/** Returns the bytes that this machine has sent and received, or 0 if the system does not say. */
 function machineTraffic(): number {
   try {
     return trafficIn(readFileSync('/proc/self/net/dev', 'latin1'));
