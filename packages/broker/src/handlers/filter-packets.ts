@@ -22,12 +22,13 @@ export function packetBytes({ reader }: Connection): number {
   return reader.end - reader.start;
 }
 
-/** Calls `next` when the open requests are answered, unless the connection has ended by then. */
-export async function afterOpenRequests(
+/** Calls `next` when `wait` has resolved, unless the connection has ended by then. */
+export async function afterWait(
   connection: Connection,
+  wait: Promise<void>,
   next: () => void | Promise<void>,
 ): Promise<void> {
-  await connection.openRequests?.answered;
+  await wait;
   if (connection.phase === Phase.open) await next();
 }
 

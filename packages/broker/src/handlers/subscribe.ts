@@ -26,13 +26,7 @@ import type { Subscription, SubscriptionOptions } from '../routing/subscription.
 import { autoSubscriptions, rewriteFilter, type TopicRules } from '../routing/topic-rules.ts';
 import type { Session } from '../session/session.ts';
 import { feedsPerSessionMax } from '../session/session-feeds.ts';
-import {
-  afterOpenRequests,
-  decode,
-  invalidFilter,
-  packetBytes,
-  requireRoom,
-} from './filter-packets.ts';
+import { afterWait, decode, invalidFilter, packetBytes, requireRoom } from './filter-packets.ts';
 import { after, inParts, itemsAtOnce } from './in-parts.ts';
 import {
   type Answers,
@@ -167,7 +161,7 @@ function handle(
   const requests = readRequests();
   const open = connection.openRequests;
   if (open !== null && requests.some(({ filter }) => open.has(filter))) {
-    return afterOpenRequests(connection, () =>
+    return afterWait(connection, open.answered, () =>
       handle(context, connection, readRequests, identifier, answers, isRetry),
     );
   }

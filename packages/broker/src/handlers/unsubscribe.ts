@@ -7,13 +7,7 @@ import { Work } from '../load/turns.ts';
 import { mountFilter } from '../routing/mount-point.ts';
 import { rewriteFilter } from '../routing/topic-rules.ts';
 import { feedFilter } from '../streams/feed-filter.ts';
-import {
-  afterOpenRequests,
-  decode,
-  invalidFilter,
-  packetBytes,
-  requireRoom,
-} from './filter-packets.ts';
+import { afterWait, decode, invalidFilter, packetBytes, requireRoom } from './filter-packets.ts';
 import { inParts, itemsAtOnce } from './in-parts.ts';
 import type { SubscribeContext } from './subscribe.ts';
 
@@ -72,9 +66,12 @@ function unsubscribe(
   filters: readonly string[],
   answers: Answers,
 ): void | Promise<void> {
+  const again = (): void | Promise<void> => unsubscribe(context, connection, filters, answers);
+  // The subscriptions must still get the messages that waited for this home while it was down.
+  if (context.homes?.catchingUp) return afterWait(connection, context.homes.catchingUp, again);
   const open = connection.openRequests;
   if (open !== null && filters.some(given => open.has(keptFilter(context, connection, given))))
-    return afterOpenRequests(connection, () => unsubscribe(context, connection, filters, answers));
+    return afterWait(connection, open.answered, again);
   const session = connection.session!;
   const { hooks, hookRunner, durability, turns } = context;
   turns.add(filters.length * Work.unsubscribe);
