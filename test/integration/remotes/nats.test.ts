@@ -64,6 +64,21 @@ describe('NATS', { skip }, () => {
     );
   });
 
+  test('a source restores the order of what the previous connection left unacknowledged', async () => {
+    await nats.addStream('mixed');
+    await (await openSource(nats, 'mixed')).close();
+    await nats.publish('mixed', ['1', '2', '3', '4']);
+    await nats.manage(async manager => {
+      const consumer = await manager.jetstream().consumers.get('mixed', 'godwit-mixed-b1');
+      const unacknowledged = [await consumer.next(), await consumer.next(), await consumer.next()];
+      for (const message of unacknowledged.reverse()) message!.nak();
+      assert.equal((await consumer.info()).num_ack_pending, 3);
+    });
+    await using source = await openSource(nats, 'mixed');
+    const texts = (await source.take(4)).map(({ payload }) => Buffer.from(payload).toString());
+    assert.deepEqual(texts, ['1', '2', '3', '4']);
+  });
+
   test('without a stream all records wait; a record that fits no stream is refused', async () => {
     await using target = await openTarget(nats, 'some.{}');
     await assert.rejects(target.append(recordOf('some.a', 1)), {

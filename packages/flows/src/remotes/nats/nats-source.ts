@@ -11,6 +11,7 @@ import { startsAtLatest } from '../url-options.ts';
 import { withTimeout } from '../waiting.ts';
 import { connectNats, type JetStreamConnection, natsError, noStream } from './nats-connection.ts';
 import { subjectToTopic } from './nats-subject.ts';
+import { ResendOrder } from './resend-order.ts';
 
 /** The server sends a message again if it is not acknowledged within this time. */
 const ackWaitMs = 2000;
@@ -86,18 +87,23 @@ async function consume(
   flow: FlowContext,
 ): Promise<Source> {
   const consumer = await manager.jetstream().consumers.get(stream, flowId(flow));
+  const { num_ack_pending: count, delivered } = await consumer.info(true);
   const messages = await consumer.consume({
     max_messages: unacknowledgedMax,
     abort_on_missing_resource: true,
   });
   const buffer = new SourceBuffer<ReceivedRecord<JsMsg>>(flow);
+  const unacknowledged = { count, lastSequence: delivered.stream_seq };
+  const order = new ResendOrder<ReceivedRecord<JsMsg>>(flow.clock, unacknowledged, record =>
+    buffer.push(record),
+  );
   /** Sequence numbers that wait for `done`. The server repeats them while the broker is slow. */
   const held = new Set<number>();
   const convert = (message: JsMsg): ReceivedRecord<JsMsg> | null => {
     if (held.has(message.seq)) return null;
     held.add(message.seq);
     const properties = decodeProperties(message.headers?.get(propertiesHeader) ?? '');
-    return {
+    const record = {
       topic: subjectToTopic(message.subject),
       payload: message.data,
       retain: false,
@@ -105,6 +111,7 @@ async function consume(
       recordTimeMs: message.time.getTime(),
       message,
     };
+    return order.hold(message.seq, record) ? null : record;
   };
   buffer.fill(messages, convert).catch(error => buffer.fail(natsError(error)));
   buffer.keepPinging(() => consumer.info()).catch(error => buffer.fail(natsError(error)));
@@ -117,6 +124,7 @@ async function consume(
       for (const { message } of records) held.delete(message.seq);
     },
     close() {
+      order.close();
       buffer.close();
       messages.stop();
       return close();
