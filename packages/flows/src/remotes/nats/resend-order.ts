@@ -4,13 +4,13 @@
  */
 import type { Clock, Timer } from '@godwit/runtime';
 
-/** The stream may have deleted an unacknowledged message, and a slow line must make progress. */
+/** The longest wait for resent messages, which may have been deleted or be on a slow line. */
 const waitMsMax = 5000;
 
 /** The messages that earlier connections have left unacknowledged. */
 export interface Unacknowledged {
   readonly count: number;
-  /** None of them has a higher sequence number than this, and each new message has. */
+  /** The highest sequence number that JetStream has sent to an earlier connection. */
   readonly lastSequence: number;
 }
 
@@ -28,7 +28,10 @@ export class ResendOrder<Item> {
     this.#timer = this.#missing > 0 ? clock.after(waitMsMax, () => this.#deliverAll()) : null;
   }
 
-  /** Takes an item, and delivers it with the last resent one. @returns false if none is missing */
+  /**
+   * Keeps a message back until all resent messages have arrived.
+   * @returns false if that wait is over, so the caller must deliver the message itself
+   */
   hold(sequence: number, item: Item): boolean {
     if (this.#missing === 0) return false;
     this.#waiting.push({ sequence, item });
