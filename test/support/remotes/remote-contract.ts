@@ -224,6 +224,24 @@ export function remoteContract(kind: RemoteUnderTest, remote: () => TestRemote):
     },
   );
 
+  testWith(kind.source, 'a source keeps the order when its messages are resent twice', async () => {
+    const { place, send } = await remote().source!('resent');
+    for (const last of [10, 20]) {
+      await using unfinished = await openSource(remote(), place);
+      await send(range(last - 9, last).map(payloadOf));
+      const seen = new Set<number>();
+      while (!seen.has(last))
+        for (const { payload } of (await unfinished.read())!) seen.add(numberOf(payload));
+      assert.deepEqual([...seen], range(1, last));
+    }
+    await send(range(21, 30).map(payloadOf));
+    await using source = await openSource(remote(), place);
+    assert.deepEqual(
+      (await source.take(30)).map(({ payload }) => numberOf(payload)),
+      range(1, 30),
+    );
+  });
+
   testWith(
     kind.server,
     'a killed server is `down`, and has all records after its restart',
