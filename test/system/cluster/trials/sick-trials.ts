@@ -103,6 +103,9 @@ async function sickRun(site: Site, fault: Fault, role: (typeof roles)[number]): 
   await history.subscribe();
   const startMs = clock.monotonicMs();
   const mend = await fault.start(victim, peer);
+  let isMended = false;
+  // A process with a hung disk cannot be killed, so a failed trial must end the fault first.
+  site.defer(() => isMended || mend());
   load.faults.cycle += 1;
   load.enterAt([peer, witness]);
   const watch = async (): Promise<void> => {
@@ -121,6 +124,7 @@ async function sickRun(site: Site, fault: Fault, role: (typeof roles)[number]): 
   await load.flows();
   await load.settle();
   await mend();
+  isMended = true;
   if (process.env.UNTIL_MENDED === 'no') return;
   if (hasSeparateNats && fault === faults['read-only-disk']) {
     // A log server whose writes have failed needs a restart.
