@@ -11,6 +11,7 @@ import type { HomeRecord } from './home-record.ts';
 import type { CopyPosition } from './log-position.ts';
 import { ReplicatedDisk } from './replicated-disk.ts';
 import { type Logs, throughElection } from './replicated-log.ts';
+import { WatchedDisk } from './watched-disk.ts';
 
 /** Takes one call at a time, and none after a successful `takeOver`. */
 export class DiskCopy {
@@ -81,7 +82,7 @@ export class DiskCopy {
 
   /**
    * Reads each log to its end, shuts out the previous home, and waits until that home has stopped
-   * serving. A failure ends the lease.
+   * serving. A failure ends the lease, and so does a disk that hangs.
    *
    * @param roomBytes returns the free bytes on the fullest log server
    */
@@ -91,10 +92,12 @@ export class DiskCopy {
   ): Promise<ReplicatedDisk> {
     const parts = { files: this.files, logs: this.#logs, clock: this.#clock, lease, roomBytes };
     const writers = new Map<string, FileLogWriter>();
+    const files = new WatchedDisk(this.files, lease, this.#clock);
     try {
-      await this.#follow(lease.record);
-      for (const prefix of lease.record.logs) writers.set(prefix, await this.#fence(prefix, lease));
-      for (const reader of this.#readers.values()) await reader.checkEnd(this.files);
+      await this.#follow(lease.record, files);
+      for (const prefix of lease.record.logs)
+        writers.set(prefix, await this.#fence(prefix, lease, files));
+      for (const reader of this.#readers.values()) await reader.checkEnd(files);
       await lease.outlastPrevious();
       return new ReplicatedDisk({ ...parts, writers });
     } catch (error) {
@@ -103,11 +106,11 @@ export class DiskCopy {
     }
   }
 
-  #fence(prefix: string, lease: HomeLease): Promise<FileLogWriter> {
+  #fence(prefix: string, lease: HomeLease, files: Disk): Promise<FileLogWriter> {
     const reader = this.#readerOf(prefix);
     return FileLogWriter.fence(this.#logs.of(prefix), lease, this.#clock, async () => {
       await throughElection(this.#clock, () =>
-        reader.catchUp(this.files).catch(error => {
+        reader.catchUp(files).catch(error => {
           // A failed read is harmless once a record is known: the fence fails if others follow it.
           if (error.code !== 'io' || reader.term === 0) throw error;
         }),
@@ -116,12 +119,12 @@ export class DiskCopy {
     });
   }
 
-  async #follow({ dataId, superblock }: HomeRecord): Promise<void> {
+  async #follow({ dataId, superblock }: HomeRecord, files: Disk = this.files): Promise<void> {
     this.#dataId ??= dataId;
     if (dataId !== this.#dataId) throw new StaleCopyError('the data of the cluster was replaced');
     if (superblock === this.#superblock) return;
-    await writeText(this.files, SUPERBLOCK, superblock);
-    await checkSuperblock(this.files);
+    await writeText(files, SUPERBLOCK, superblock);
+    await checkSuperblock(files);
     this.#superblock = superblock;
   }
 

@@ -17,14 +17,13 @@ import type { HomeLease } from './home-lease.ts';
 import { FIRST_CLUSTER_FORMAT } from './home-record.ts';
 import type { CopyPosition } from './log-position.ts';
 import type { Logs } from './replicated-log.ts';
+import { WatchedDisk } from './watched-disk.ts';
 
 const ZEROS = Buffer.alloc(1024 * 1024);
 /** Writes that nobody syncs are appended after this many bytes, or at the next tick. */
 const PENDING_BYTES_MAX = 1024 * 1024;
 const TICK_MS = 1_000;
 const TRIM_TICKS = 3;
-/** The home gives up when a call of its own disk takes this many ticks. */
-const HANG_TICKS = 10;
 /** A small write takes up to this many times its size on a log server. */
 const LOG_OVERHEAD = 6;
 
@@ -48,14 +47,14 @@ export class ReplicatedDisk implements Disk {
   /** For each filled file, the bytes that may still be written to it. */
   readonly #unwritten = new Map<string, number>();
   readonly #hasFilled = new Set<FileLogWriter>();
-  /** Calls of the local disk that are under way, oldest first. */
-  readonly #calls = new Set<{ readonly tick: number }>();
+  readonly #files: WatchedDisk;
   #tick = 0;
   #timer: Timer;
 
   constructor(options: ReplicatedDiskOptions) {
     this.name = options.files.name;
     this.#options = options;
+    this.#files = new WatchedDisk(options.files, options.lease, options.clock);
     this.#writers = new Map(options.writers);
     this.#timer = options.clock.after(TICK_MS, () => this.#onTick());
     this.onFailure(() => this.#timer.cancel());
@@ -81,7 +80,7 @@ export class ReplicatedDisk implements Disk {
 
   /** Whether a call of the node's own disk is under way. */
   get isBusy(): boolean {
-    return this.#calls.size > 0;
+    return this.#files.isBusy;
   }
 
   checkFormat(format: number): void {
@@ -132,8 +131,7 @@ export class ReplicatedDisk implements Disk {
   }
 
   async freeBytes(): Promise<number> {
-    const { files, roomBytes } = this.#options;
-    return Math.min(roomBytes(), (await files.freeBytes?.()) ?? Number.POSITIVE_INFINITY);
+    return Math.min(this.#options.roomBytes(), await this.#files.freeBytes());
   }
 
   list(): Promise<string[]> {
@@ -212,27 +210,14 @@ export class ReplicatedDisk implements Disk {
     return writer;
   }
 
-  async #local<T>(run: (files: Disk) => Promise<T>): Promise<T> {
-    const { lease, files } = this.#options;
-    if (lease.error !== null) throw lease.error;
-    const call = { tick: this.#tick };
-    this.#calls.add(call);
-    try {
-      return await run(files);
-    } finally {
-      this.#calls.delete(call);
-    }
+  #local<T>(run: (files: Disk) => Promise<T>): Promise<T> {
+    const { error } = this.#options.lease;
+    return error === null ? run(this.#files) : Promise.reject(error);
   }
 
   #onTick(): void {
-    const { clock, lease } = this.#options;
     this.#tick += 1;
-    const [oldest] = this.#calls;
-    if (oldest !== undefined && this.#tick - oldest.tick >= HANG_TICKS) {
-      lease.end(new EngineError('io', `${this.name} has not answered for ${HANG_TICKS} s`));
-      return;
-    }
-    this.#timer = clock.after(TICK_MS, () => this.#onTick());
+    this.#timer = this.#options.clock.after(TICK_MS, () => this.#onTick());
     // A failed flush ends the lease, and a failed trim is repeated.
     for (const writer of this.#writers.values()) {
       writer.flush().catch(() => {});

@@ -255,6 +255,8 @@ export class HomeTerm implements HomeRoute {
     while (!signal.aborted) {
       this.#maintenance?.endStaleDrains().catch(() => {});
       if (this.#disk !== null) this.#parts.folder.note(this.#disk.checkpoint);
+      // A start also waits for files outside the copy. If the disk hangs then, this call ends the lease.
+      if (!this.#isServing) this.#disk?.list().catch(() => {});
       const { record } = this.#lease;
       // A broker that started alone can only get peers by starting again.
       if (record.hasShares && this.#isServing && this.#member === null) this.handOver();
