@@ -129,9 +129,15 @@ suite('godwit ctl', { timeout: 900_000 }, () => {
     match((await wrong.outcome).stderr, /401, .*name or password is wrong/);
   });
 
+  test('warns of a * that stands for a level of a rule', async () => {
+    const rules = ['--allow', 'publish:a/*', '--deny', 'publish:*/b', '--allow', 'publish:5*/#'];
+    const { stderr } = await ctl('add-user', 'star', '--generate', ...rules);
+    deepEqual(stderr.match(/\S+(?= is not a wildcard)/g), ['a/*', '*/b']);
+  });
+
   test('says what is wrong', async () => {
     const refused = await godwit('ctl', 'status', '--url', server.adminUrl ?? '').outcome;
-    match(refused.stderr, /godwit ctl: 401, A token or a login is needed/);
+    match(refused.stderr, /godwit ctl: 401, A token or a login is needed; run "godwit ctl login"/);
     const nowhere = await godwit('ctl', 'status', '--url', 'http://127.0.0.1:1').outcome;
     match(nowhere.stderr, /cannot reach http:\/\/127\.0\.0\.1:1/);
     match((await godwit('ctl', 'status', '--url', 'x').outcome).stderr, /expected http:/);

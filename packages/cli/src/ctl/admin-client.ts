@@ -177,8 +177,11 @@ export class AdminClient {
     }
     const needsLogin = response.status === 401 && !isLogin;
     const advice = needsLogin ? '; run "godwit ctl login", or give --user or --token-file' : '';
-    const { detail, issues } = problemOf(said);
-    throw new ApiError(response.status, detail + advice, issues);
+    const { title, detail, issues } = problemOf(said);
+    // Without credentials, the detail only describes a header that this client would write itself.
+    const hasNoLogin = needsLogin && Object.keys(this.#credentials).length === 0;
+    const cause = title === undefined ? detail : hasNoLogin ? title : `${title}: ${detail}`;
+    throw new ApiError(response.status, cause + advice, issues);
   }
 }
 
@@ -192,10 +195,10 @@ function whyUnreachable({ cause, message }: Error): string {
   return code || (Object(cause).message ?? message);
 }
 
-function problemOf(text: string): { detail: string; issues?: FieldIssue[] } {
+function problemOf(text: string): { title?: string; detail: string; issues?: FieldIssue[] } {
   try {
     const { title, detail, issues } = JSON.parse(text);
-    return { detail: `${title}: ${detail}`, issues };
+    return { title, detail, issues };
   } catch {
     return { detail: 'this is not the admin listener of a Godwit server' };
   }

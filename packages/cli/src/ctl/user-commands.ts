@@ -10,7 +10,7 @@ import {
 } from '@godwit/admin/wording';
 import { promptedPassword } from '../password-prompt.ts';
 import { UsageError } from '../usage-error.ts';
-import type { AdminClient } from './admin-client.ts';
+import { type AdminClient, ApiError } from './admin-client.ts';
 import {
   assignments,
   type CtlCommand,
@@ -75,7 +75,11 @@ export const userCommands: readonly CtlCommand[] = [
     async run(api, [name], values) {
       const fields = fieldsOf(name, values);
       const secret = await passwordOf(api, values);
-      await api.call('POST', '/users', {}, { name, ...fields, ...secret });
+      await api.call('POST', '/users', {}, { name, ...fields, ...secret }).catch(error => {
+        if (error instanceof ApiError && error.message.endsWith('there is a user of this name'))
+          error.message += '; to change it, run "godwit ctl change-user"';
+        throw error;
+      });
       if (values.generate) say(secret.password);
     },
   },
@@ -198,6 +202,13 @@ function presetRules(preset: string, user: string): readonly object[] {
 
 function ruleOf(verdict: 'allow' | 'deny', text: string): object {
   const [, actions, topics] = /^([a-z,]+):(.+)$/s.exec(text) ?? [];
-  if (actions !== undefined) return { [verdict]: actions.split(','), topics };
-  throw new UsageError(`--${verdict} ${text}: expected an action and a filter, as publish:site/#`);
+  if (actions === undefined)
+    throw new UsageError(
+      `--${verdict} ${text}: expected an action and a filter, as publish:site/#`,
+    );
+  if (topics.split('/').includes('*')) {
+    const advice = 'use + for one level, or # for all further levels';
+    process.stderr.write(`warning: the * in ${topics} is not a wildcard; ${advice}\n`);
+  }
+  return { [verdict]: actions.split(','), topics };
 }
