@@ -1,5 +1,6 @@
 import { deepEqual, equal, ok, rejects, throws } from 'node:assert/strict';
 import { test } from 'node:test';
+import { crc32 } from 'node:zlib';
 import { sleep } from '@godwit/runtime';
 import { EngineError } from '@godwit/storage';
 import { SeededRandom, VirtualClock } from '@godwit/testkit';
@@ -53,6 +54,17 @@ test('a copy follows new prefixes, reused names and a changed superblock', async
     const texts = await Promise.all((await next.list()).map(name => readText(next, name)));
     deepEqual(texts, ['again', superblock, 'long'.repeat(5_000)]);
   }
+});
+
+test('a takeover of data in an unknown format fails, and ends the lease', async () => {
+  const { takeOver, newCopy, claim, clock } = cluster();
+  const { disk } = await takeOver();
+  const json = '{"format":999}';
+  await writeText(disk, SUPERBLOCK, `${json}\n${crc32(json)}\n`);
+  const lease = await claim();
+  const refused = rejects(newCopy().takeOver(lease), { code: 'version' });
+  await Promise.all([refused, clock.advance(2_200)]);
+  equal(lease.error?.code, 'version');
 });
 
 test('the lease stays current while a large write crosses a slow link', async () => {
