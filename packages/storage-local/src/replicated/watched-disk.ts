@@ -8,7 +8,7 @@ import type { Disk, DiskFile } from '../disk/disk.ts';
 import type { HomeLease } from './home-lease.ts';
 
 const TICK_MS = 1_000;
-/** A call hangs when it takes this many ticks. A pause of the whole process counts as one tick. */
+/** A disk call counts as hung after this many ticks. A pause of the process adds only one tick. */
 const HANG_TICKS = 10;
 
 export class WatchedDisk implements Disk {
@@ -16,10 +16,10 @@ export class WatchedDisk implements Disk {
   readonly #files: Disk;
   readonly #lease: HomeLease;
   readonly #clock: Clock;
-  /** The calls that are under way, oldest first. */
+  /** The disk calls that have not returned yet, oldest first. */
   readonly #calls = new Set<{ readonly tick: number }>();
   #tick = 0;
-  /** Null while the disk rests. */
+  /** The timer of the next check for a hung disk call; null if the last check found no open call. */
   #timer: Timer | null = null;
 
   constructor(files: Disk, lease: HomeLease, clock: Clock) {
@@ -30,7 +30,7 @@ export class WatchedDisk implements Disk {
     void lease.ended.then(() => this.#timer?.cancel());
   }
 
-  /** Whether a call is under way. */
+  /** Whether a disk call has begun and not yet returned. */
   get isBusy(): boolean {
     return this.#calls.size > 0;
   }
