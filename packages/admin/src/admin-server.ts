@@ -107,12 +107,25 @@ export class AdminServer {
 export class AdminHandler extends StreamServer {
   readonly #running: readonly Running[];
   readonly #view: View;
+  #openChanges = 0;
 
   constructor(options: HandlerOptions) {
     const { server, running, view } = httpServer(options);
     super(server);
     this.#running = running;
     this.#view = view;
+    server.on('request', ({ method }, response) => {
+      if (method === 'GET') return;
+      this.#openChanges += 1;
+      response.once('close', () => {
+        this.#openChanges -= 1;
+      });
+    });
+  }
+
+  /** Whether a request for a change still waits for its answer. */
+  get hasOpenChanges(): boolean {
+    return this.#openChanges > 0;
   }
 
   /** The list of `GET /alarms`. */

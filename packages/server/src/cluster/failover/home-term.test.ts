@@ -1,9 +1,11 @@
-import { equal } from 'node:assert/strict';
-import { test } from 'node:test';
+import { equal, rejects } from 'node:assert/strict';
+import { type TestContext, test } from 'node:test';
+import { sleep } from '@godwit/runtime';
 import { HomeLease } from '@godwit/storage-local/replicated';
 import { heldInMemory } from '@godwit/testkit/held-in-memory';
 import { TestCluster } from '../../testing/test-cluster.ts';
 import { HomeTerm } from './home-term.ts';
+import { Resizer } from './resizer.ts';
 
 for (const place of [0, 1, 2]) {
   test(`the node's other homes do not keep home ${place + 1} of 3 in memory after its handover`, async t => {
@@ -49,4 +51,32 @@ test('a broken rule file is reported once, until the last home that has read it 
     await cluster.wait(mock.calls[at].result!);
   }
   equal(count(), 0);
+});
+
+/** Asks a lone home for a second one, and delays its answer after it has stored the change. */
+function growSlowly(t: TestContext, cluster: TestCluster, delayMs: number): Promise<unknown> {
+  const { setHomes } = Resizer.prototype;
+  t.mock.method(Resizer.prototype, 'setHomes', async function (this: Resizer, count: number) {
+    await setHomes.call(this, count);
+    await sleep(cluster.clock, delayMs);
+  });
+  return cluster.api('PUT', '/cluster/homes', { count: 2 });
+}
+
+test('a lone home answers the request for a second home, and then starts again', async t => {
+  await using cluster = await TestCluster.start();
+  const handOver = t.mock.method(HomeTerm.prototype, 'handOver');
+  await growSlowly(t, cluster, 4_500);
+  equal(handOver.mock.callCount(), 0);
+  await cluster.pass(2_500);
+  equal(handOver.mock.callCount(), 1);
+  await cluster.healthy();
+  equal(cluster.status.homes?.filter(({ state }) => state === 'serving').length, 2);
+});
+
+test('a request without an answer does not keep a lone home from starting again', async t => {
+  await using cluster = await TestCluster.start();
+  await rejects(growSlowly(t, cluster, 15_000), /fetch failed/);
+  await cluster.healthy();
+  equal(cluster.status.homes?.filter(({ state }) => state === 'serving').length, 2);
 });

@@ -31,6 +31,8 @@ import { Resizer } from './resizer.ts';
 const tendMs = 1_000;
 /** A node that is set aside as starved gives an orderly handover this long. A takeover is quicker. */
 const starvedHandOverMs = 4_000;
+/** A lone home that must restart waits this long for its answers to the API's requests for changes. */
+const answerWaitMs = 10_000;
 const entrancesMax = 4_096;
 
 export class HomeTerm implements HomeRoute {
@@ -129,6 +131,7 @@ export class HomeTerm implements HomeRoute {
       log.info(`${label}this node is the home (the active node)`, { term: lease.term });
       void this.replicas.run(this.#ending.signal);
       void resizer?.run(this.#ending.signal);
+      if (this.#member === null) void this.#restartForPeers();
       const error = await Promise.race([lease.ended, server.failed, this.#stopped.promise]);
       if (error !== null) throw error;
     } catch (error) {
@@ -248,6 +251,22 @@ export class HomeTerm implements HomeRoute {
     }
   }
 
+  /** Ends the term when the cluster grows. A broker that started alone can only get peers by starting again. */
+  async #restartForPeers(): Promise<void> {
+    const { clock } = this.#parts;
+    const { signal } = this.#ending;
+    const waitWhile = async (isWaiting: () => boolean): Promise<void> => {
+      while (isWaiting() && !signal.aborted) await sleep(clock, tendMs, signal);
+    };
+    await waitWhile(() => !this.#lease.record.hasShares);
+    // The restart closes the API's connections, also the one that has asked for more homes.
+    const lastMs = clock.monotonicMs() + answerWaitMs;
+    await waitWhile(() => this.#admin?.hasOpenChanges === true && clock.monotonicMs() < lastMs);
+    // The API's answer may still be on its way through another node.
+    await sleep(clock, tendMs, signal);
+    if (!signal.aborted) this.handOver();
+  }
+
   /** Keeps the nodes, drains, authorities, cut and memory of the record up to date. */
   async #tendRecord(): Promise<void> {
     const { clock, peers, linkPort, cluster, home, memory, machines } = this.#parts;
@@ -258,8 +277,6 @@ export class HomeTerm implements HomeRoute {
       // A start also waits for files outside the copy. If the disk hangs then, this call ends the lease.
       if (!this.#isServing) this.#disk?.list().catch(() => {});
       const { record } = this.#lease;
-      // A broker that started alone can only get peers by starting again.
-      if (record.hasShares && this.#isServing && this.#member === null) this.handOver();
       const joined = peers.reports
         .filter(({ role }) => role !== 'starting')
         .map(({ node }) => node);
