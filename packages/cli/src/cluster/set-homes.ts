@@ -2,11 +2,14 @@
 import type { ClusterStatus } from '@godwit/admin';
 import { systemClock } from '@godwit/runtime';
 import type { Command } from 'commander';
-import type { AdminClient } from '../ctl/admin-client.ts';
+import { type AdminClient, ApiError } from '../ctl/admin-client.ts';
+import { UsageError } from '../usage-error.ts';
 
 const pollMs = 1_000;
 /** Covers a takeover of the first home, which serves the API. */
 const failuresMax = 60;
+/** Another node signs the user in while the first home restarts, so even a new login may be refused. */
+const refusalsMax = 3;
 
 /** Resolves with the line to print. */
 export async function setHomes(api: AdminClient, command: Command): Promise<string> {
@@ -16,16 +19,22 @@ export async function setHomes(api: AdminClient, command: Command): Promise<stri
   const hint = '"godwit cluster status" shows the progress';
   if (command.opts().detach) return `the cluster is changing to ${wanted}; ${hint}`;
   let failures = 0;
+  let refusals = 0;
   let shown = '';
   for (;;) {
     await new Promise<void>(resolve => systemClock.after(pollMs, resolve));
     try {
-      const progress = progressOf((await api.call('GET', '/cluster')) as ClusterStatus, count);
+      const progress = progressOf(await api.poll<ClusterStatus>('/cluster'), count);
       if (progress === null) return `the cluster has ${wanted}`;
       if (progress !== shown) process.stderr.write(`${progress}\n`);
       shown = progress;
       failures = 0;
     } catch (cause) {
+      if (cause instanceof ApiError && cause.status === 401) refusals += 1;
+      if (cause instanceof UsageError || refusals === refusalsMax) {
+        const message = `the cluster is changing to ${wanted}, but this command cannot follow it`;
+        throw new Error(`${message}: ${(cause as Error).message}`, { cause });
+      }
       failures += 1;
       if (failures < failuresMax) continue;
       throw new Error(`${(cause as Error).message}; ${hint}`, { cause });

@@ -25,12 +25,12 @@ async function askApi(flags: StatusFlags): Promise<ClusterStatus> {
     return await statusAt(api);
   } finally {
     // The status matters most when the cluster is failing, and then signing out may fail.
-    await api.close().catch(() => {});
+    await api.close();
   }
 }
 
 export async function statusAt(api: AdminClient): Promise<ClusterStatus> {
-  const answer = (await api.call('GET', '/cluster')) as ClusterStatus | null;
+  const answer = await api.poll<ClusterStatus | null>('/cluster');
   if (answer !== null) return answer;
   const alone = 'after "init" it serves alone until two more machines have joined';
   throw new Error(`the server at ${api.origin} is not part of a cluster; ${alone}`);

@@ -56,13 +56,13 @@ class StatusWatch {
       const isRefused = error instanceof ApiError && error.status < 500;
       if ((isRefused && !this.#hasAnswered) || name === 'UsageError' || name === 'ConfigError')
         throw error;
-      // A login ends when the first home moves.
+      // The token file or the remembered login may have been replaced since it was read.
       if (isRefused) [this.#api, this.#hasAnswered] = [null, false];
       return [message];
     }
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
-    await this.#api?.close().catch(() => {});
+    await this.#api?.close();
   }
 }

@@ -40,6 +40,10 @@ export class AdminClient {
   #credentials: Readonly<Record<string, string>>;
   /** The login belongs to this command alone, and ends with it. */
   #signsOut = false;
+  /** Kept so that one command asks for the password only once. */
+  #password = process.env.GODWIT_ADMIN_PASSWORD;
+  /** Null without a user, or if there is no way to get the user's password. */
+  #signInAgain: (() => Promise<void>) | null = null;
   /** The homes that the last warning named. */
   #missingHomes = '';
 
@@ -59,6 +63,7 @@ export class AdminClient {
     else if (user !== undefined) {
       await client.#signIn(user);
       client.#signsOut = true;
+      client.#signInAgain = () => client.#signIn(user);
     }
     return client;
   }
@@ -85,27 +90,26 @@ export class AdminClient {
 
   /** Signs out, if this client signed in for itself. */
   async close(): Promise<void> {
-    if (this.#signsOut) await this.call('POST', '/logout');
+    // A failed logout must not hide the command's result. The login then ends by itself.
+    if (this.#signsOut) await this.call('POST', '/logout').catch(() => {});
   }
 
   /** Uses a remembered login. If that has ended and the password can be had, signs in again. */
   async #resume(user: string, login: Remembered): Promise<void> {
     this.#useCookie(login.cookie ?? '');
-    if (!process.stdin.isTTY && !process.env.GODWIT_ADMIN_PASSWORD) return;
-    try {
-      await this.call('GET', '/me');
-    } catch (error) {
-      if (!(error instanceof ApiError && error.status === 401)) throw error;
+    if (!process.stdin.isTTY && !this.#password) return;
+    this.#signInAgain = async () => {
       process.stderr.write(`The login of ${user} has ended.\n`);
       await this.#signIn(user);
       remember({ ...login, cookie: this.cookie });
-    }
+    };
+    await this.poll('/me');
   }
 
   async #signIn(username: string): Promise<void> {
-    const password = process.env.GODWIT_ADMIN_PASSWORD || (await promptedPassword(false));
-    const path = `${prefix}/login`;
-    const { headers } = await this.#fetch('POST', path, { body: { username, password } });
+    this.#password ||= await promptedPassword(false);
+    const body = { username, password: this.#password };
+    const { headers } = await this.#fetch('POST', `${prefix}/login`, { body });
     this.#useCookie((headers.get('set-cookie') ?? '').split(';')[0]);
   }
 
@@ -115,7 +119,6 @@ export class AdminClient {
   }
 
   /** @returns the API's answer, or undefined if it has no content. Rejects with the API's error. */
-  /** @returns the route's answer, whose type the caller names */
   async call<Answer = unknown>(
     method: string,
     path: string,
@@ -124,6 +127,18 @@ export class AdminClient {
   ): Promise<Answer> {
     const response = await this.#fetch(method, prefix + path, { query, body });
     return (response.status === 204 ? undefined : await response.json()) as Answer;
+  }
+
+  /** Reads a route, and signs in again if the login has ended, as it does when the server restarts. */
+  async poll<Answer = unknown>(path: string): Promise<Answer> {
+    try {
+      return await this.call('GET', path);
+    } catch (error) {
+      const hasLoginEnded = error instanceof ApiError && error.status === 401;
+      if (!hasLoginEnded || this.#signInAgain === null) throw error;
+      await this.#signInAgain();
+      return this.call('GET', path);
+    }
   }
 
   /** Yields each event's data until the stream ends or `signal` aborts. */
