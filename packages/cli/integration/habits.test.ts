@@ -32,7 +32,7 @@ function run(line: string, input = '', variables: Record<string, string> = {}): 
 before(async () => {
   const { ca, server: own } = await sharedCertificates();
   const hash = await argon2Hash('secret', { memoryKiB: 8, passes: 1 });
-  const files = { 'cas/ca.crt': ca, ...own, users: withUser('', 'ada', hash) };
+  const files = { 'cas/ca.crt': ca, ...own, token: 'wrong', users: withUser('', 'ada', hash) };
   mkdirSync(join(folder, 'cas'));
   for (const [name, text] of Object.entries(files)) writeFileSync(join(folder, name), text);
   const file = join(folder, 'godwit.toml');
@@ -73,6 +73,7 @@ suite('the likeliest mistakes name the next step', { concurrency: 2, timeout: 60
     ['passwd -b ~/nothing ada secret', /-c makes it/],
     ['passwd -c -b ~/no/users ada secret', /\/no does not exist/],
     ['ctl status --url @admin', /run "godwit ctl login"/],
+    ['ctl status --url @admin --token-file @folder/token', /the token is wrong/],
     ['ctl --url @admin status', /run "godwit ctl login"/],
     ['ctl --json --url=@admin status', /run "godwit ctl login"/],
     ['ctl revoke-certificate a --fingerprint zz --url @admin', /"godwit ctl users" shows/],

@@ -11,6 +11,8 @@ import { type AdminProxy, ProxySignIn } from './proxy-sign-in.ts';
 import { RateWindow } from './rate-window.ts';
 import { type Permission, type Scope, scopesFor } from './scope.ts';
 
+const bearer = /^Bearer (\S+)$/i;
+
 export interface AdminToken {
   readonly name: string;
   /** SHA-256 of the token, in lower-case hexadecimal digits. */
@@ -136,6 +138,7 @@ export class Access {
     }
     const token = this.#token(authorization);
     if (token === undefined) {
+      if (bearer.test(authorization ?? '')) this.#refuse(address, 'the token is wrong');
       this.#refuse(address, 'expected Authorization: Bearer and a token that is known, or a login');
     }
     if (token.expiresAtMs !== undefined && token.expiresAtMs <= this.#clock.wallMs()) {
@@ -145,7 +148,7 @@ export class Access {
   }
 
   #token(authorization = ''): AdminToken | undefined {
-    const given = /^Bearer (\S+)$/i.exec(authorization)?.[1] ?? '';
+    const given = bearer.exec(authorization)?.[1] ?? '';
     const hash = createHash('sha256').update(given).digest();
     return this.#tokens.find(({ sha256 }) => timingSafeEqual(hash, Buffer.from(sha256, 'hex')));
   }

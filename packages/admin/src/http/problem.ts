@@ -51,6 +51,11 @@ export class Problem extends Error {
     return Object.assign(new Problem(400, detail), { issues });
   }
 
+  /** A 409 that names the field whose value is taken. */
+  static conflict(field: string, message: string): Problem {
+    return Object.assign(new Problem(409, message), { issues: [{ field, message }] });
+  }
+
   response(): Response {
     const { status, message, issues } = this;
     const retryAfter = this.#retryAfterSeconds;

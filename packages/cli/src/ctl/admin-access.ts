@@ -85,7 +85,7 @@ export async function findLocalBroker(ports: readonly number[] = adminPorts): Pr
   // A cluster node passes the probe on to its home, which may hang just when the status is needed.
   if (isDefaultSlow) return urls[0];
   throw new Error(
-    `cannot reach ${urls.join(' or ')}: no broker answers there; run "godwit setup" if it is new, start it with --admin or admin.port, or give --url`,
+    `cannot reach ${urls.join(' or ')}: no broker answers there; run "godwit setup" if it is new, start it with "godwit serve" and --admin or admin.port, or give --url`,
   );
 }
 

@@ -76,7 +76,8 @@ export const userCommands: readonly CtlCommand[] = [
       const fields = fieldsOf(name, values);
       const secret = await passwordOf(api, values);
       await api.call('POST', '/users', {}, { name, ...fields, ...secret }).catch(error => {
-        if (error instanceof ApiError && error.message.endsWith('there is a user of this name'))
+        const isConflict = error instanceof ApiError && error.status === 409;
+        if (isConflict && error.issues[0]?.field === 'name')
           error.message += '; to change it, run "godwit ctl change-user"';
         throw error;
       });

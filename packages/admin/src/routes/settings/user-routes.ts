@@ -166,7 +166,7 @@ export const userRoutes: readonly ApiRoute[] = [
       note({ name, ...given });
       refuseFileUser(system, name);
       const isNew = (exists: boolean): void => {
-        if (exists) throw new Problem(409, 'there is a user of this name');
+        if (exists) throw Problem.conflict('name', 'there is a user of this name');
       };
       isNew(users.get(name) !== undefined);
       await done(users.put(name, { password, ...given }, isNew));
