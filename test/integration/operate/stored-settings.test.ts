@@ -93,7 +93,7 @@ test('a device is added and revoked in one step, beside the read-only users of a
     godwit(['ctl', ...args, '--user', 'ada', '--url', adminUrl!], 'secret\nsocket\n');
   const name = 'a4:cf:12:00:00:01';
   await ctl('add-user', name, '--attr', 'room=hall', '--allow', `publish:\${room}/#`);
-  await rejects(ctl('add-user', 'ada'), /409.*"ada" is in .*users/);
+  await rejects(ctl('add-user', 'ada'), /409(?!.*change-user).*"ada" is in .*users/);
   await rejects(ctl('add-user', name), /409.*run "godwit ctl change-user"/);
   await rejects(ctl('clients'), /lacks the scope read/);
   match(await ctl('users'), /^a4:cf.*\nada .*read-only, in /m);

@@ -19,7 +19,7 @@ function restartingHome(t: TestContext, password = 'secret') {
   t.mock.method(systemClock, 'after', (_ms: number, run: () => void) => systemClock.defer(run));
   t.mock.method(process.stderr, 'write', () => true);
   t.mock.method(globalThis, 'fetch', async (target: URL, init: RequestInit) => {
-    if (home.requestsToFail-- > 0) throw new Error('the home restarts');
+    if (home.requestsToFail-- > 0) return Response.json({ detail: 'no home' }, { status: 503 });
     const refusal = Response.json({ detail: 'refused' }, { status: 401 });
     if (target.pathname.endsWith('/login')) {
       home.logins += 1;
