@@ -190,6 +190,8 @@ export const homeTrials: Trials = {
     const count = Number(process.env.CLIENTS ?? 20_000);
     const home = await site.start();
     equal(await largeCrowd('tcp', count, site.machines), 0);
+    // CONNACK does not wait for the quorum. An acknowledged write shows that the earlier sessions are stored.
+    await queue(home, 'after the crowd');
     await home.node.stop();
     const back = largeCrowd('tls', count, site.others(home));
     equal(await within(60, `${count} clients are back`, back), count);
