@@ -123,7 +123,7 @@ export class AdminHandler extends StreamServer {
     });
   }
 
-  /** Whether a request for a change still waits for its answer. */
+  /** Whether an HTTP request other than a GET still waits for its answer. */
   get hasOpenChanges(): boolean {
     return this.#openChanges > 0;
   }

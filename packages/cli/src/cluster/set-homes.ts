@@ -8,7 +8,7 @@ import { UsageError } from '../usage-error.ts';
 const pollMs = 1_000;
 /** Covers a takeover of the first home, which serves the API. */
 const failuresMax = 60;
-/** Another node signs the user in while the first home restarts, so even a new login may be refused. */
+/** The command gives up after this many 401s. A login made during the home's restart may cause one. */
 const refusalsMax = 3;
 
 /** Resolves with the line to print. */

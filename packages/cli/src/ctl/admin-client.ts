@@ -40,9 +40,9 @@ export class AdminClient {
   #credentials: Readonly<Record<string, string>>;
   /** The login belongs to this command alone, and ends with it. */
   #signsOut = false;
-  /** Kept so that one command asks for the password only once. */
+  /** The admin user's password, kept so that one command asks for it only once. */
   #password = process.env.GODWIT_ADMIN_PASSWORD;
-  /** Null without a user, or if there is no way to get the user's password. */
+  /** Renews the user's login; null without a user, or if the password cannot be had. */
   #signInAgain: (() => Promise<void>) | null = null;
   /** The homes that the last warning named. */
   #missingHomes = '';

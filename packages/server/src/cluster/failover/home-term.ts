@@ -31,7 +31,7 @@ import { Resizer } from './resizer.ts';
 const tendMs = 1_000;
 /** A node that is set aside as starved gives an orderly handover this long. A takeover is quicker. */
 const starvedHandOverMs = 4_000;
-/** A lone home that must restart waits this long for its answers to the API's requests for changes. */
+/** Before a cluster's only home restarts to get peers, open API requests get this long to finish. */
 const answerWaitMs = 10_000;
 const entrancesMax = 4_096;
 
