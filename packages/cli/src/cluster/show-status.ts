@@ -24,7 +24,6 @@ async function askApi(flags: StatusFlags): Promise<ClusterStatus> {
   try {
     return await statusAt(api);
   } finally {
-    // The status matters most when the cluster is failing, and then signing out may fail.
     await api.close();
   }
 }
