@@ -104,11 +104,14 @@ export class ServerChoice {
 
   async #onServer<T>(request: (server: OpenServer) => Promise<T>): Promise<T> {
     const { server, next } = this.#pick();
-    this.#preferredUrl = server.url;
+    // A server that is only slow or set aside stays preferred, so it gets its requests back later.
+    const isPreferredOpen = this.#pool.open.some(({ url }) => url === this.#preferredUrl);
+    if (!isPreferredOpen) this.#preferredUrl = server.url;
+    const preferredUrl = this.#preferredUrl;
     try {
       return await request(server);
     } catch (error) {
-      if (this.#preferredUrl === server.url) this.#preferredUrl = next.url;
+      if (this.#preferredUrl === preferredUrl) this.#preferredUrl = next.url;
       throw error;
     }
   }
@@ -121,7 +124,7 @@ export class ServerChoice {
     if (open.length === 0) throw new Error('no server is reachable');
     const holders = this.holders();
     // Staying with the previous server would leave new machines without their part of the reads.
-    if (holders[0] !== this.#firstHolder) this.#preferredUrl = '';
+    if (holders[0] !== this.#firstHolder) this.prefer(holders[0]);
     this.#firstHolder = holders[0];
     const holding = holders.flatMap(name => open.find(one => one.name === name) ?? []);
     const fitting = holding.length > 0 ? holding : open;
