@@ -1,4 +1,5 @@
 import { equal, rejects } from 'node:assert/strict';
+import { PassThrough } from 'node:stream';
 import { type TestContext, test } from 'node:test';
 import { systemClock } from '@godwit/runtime';
 import { Fixture } from '@godwit/testkit/fixture';
@@ -13,11 +14,17 @@ const twoHomes = new Command().argument('<count>', '', Number).parse(['2'], { fr
 
 /** Stands in for the API of a home that restarts after a change, which ends its logins. */
 function restartingHome(t: TestContext, password = 'secret') {
-  const home = { password, cookie: 'login=0', logins: 0, requestsToFail: 0 };
+  const home = {
+    password,
+    cookie: 'login=0',
+    logins: 0,
+    requestsToFail: 0,
+    onOutput(_text: string) {},
+  };
   process.env.XDG_CONFIG_HOME = new Fixture(t).folder;
   process.env.GODWIT_ADMIN_PASSWORD = password;
   t.mock.method(systemClock, 'after', (_ms: number, run: () => void) => systemClock.defer(run));
-  t.mock.method(process.stderr, 'write', () => true);
+  t.mock.method(process.stderr, 'write', (text: string) => home.onOutput(text));
   t.mock.method(globalThis, 'fetch', async (target: URL, init: RequestInit) => {
     if (home.requestsToFail-- > 0) return Response.json({ detail: 'no home' }, { status: 503 });
     const refusal = Response.json({ detail: 'refused' }, { status: 401 });
@@ -47,6 +54,22 @@ test('a remembered login is renewed and remembered', async t => {
   remember({ url, user: 'ada', cookie: 'login=0' });
   equal(await setHomes(await AdminClient.open({}), twoHomes), 'the cluster has 2 homes');
   equal(readRemembered()?.cookie, 'login=1');
+});
+
+test('a mistyped password is asked for again, and the right one is kept', async t => {
+  const home = restartingHome(t);
+  delete process.env.GODWIT_ADMIN_PASSWORD;
+  const terminal = Object.assign(new PassThrough(), { isTTY: true });
+  const answers = ['secert', 'secret'];
+  t.mock.getter(process, 'stdin', () => terminal);
+  home.onOutput = text => {
+    if (text === 'Password: ') queueMicrotask(() => terminal.write(`${answers.shift()}\n`));
+  };
+  remember({ url, user: 'ada', cookie: 'login=0' });
+  const api = await AdminClient.open({});
+  equal(await setHomes(api, twoHomes), 'the cluster has 2 homes');
+  equal(await setHomes(api, twoHomes), 'the cluster has 2 homes');
+  equal(home.logins, 3);
 });
 
 test('without a password, the command says that the change goes on', async t => {

@@ -40,7 +40,7 @@ export class AdminClient {
   #credentials: Readonly<Record<string, string>>;
   /** The login belongs to this command alone, and ends with it. */
   #signsOut = false;
-  /** The admin user's password, kept so that one command asks for it only once. */
+  /** The admin user's password. A typed one is kept once the server has accepted it. */
   #password = process.env.GODWIT_ADMIN_PASSWORD;
   /** Renews the user's login; null without a user, or if the password cannot be had. */
   #signInAgain: (() => Promise<void>) | null = null;
@@ -107,9 +107,9 @@ export class AdminClient {
   }
 
   async #signIn(username: string): Promise<void> {
-    this.#password ||= await promptedPassword(false);
-    const body = { username, password: this.#password };
+    const body = { username, password: this.#password || (await promptedPassword(false)) };
     const { headers } = await this.#fetch('POST', `${prefix}/login`, { body });
+    this.#password = body.password;
     this.#useCookie((headers.get('set-cookie') ?? '').split(';')[0]);
   }
 
