@@ -1,5 +1,6 @@
 /** Measures what the busiest log server of a cluster stores and processes for a fixed load. */
 import { equal } from 'node:assert/strict';
+import { randomBytes } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { systemClock as clock, sleep } from '@godwit/runtime';
 import type { IClientOptions, MqttClient } from 'mqtt';
@@ -12,7 +13,8 @@ const devices = 1_200;
 const seconds = 20;
 /** The time that the cluster gets to place its homes and the leaders of their logs. */
 const settleMs = 30_000;
-const payload = Buffer.alloc(1_000, 'x');
+/** Payloads are random. NATS compresses large records, and a slower machine writes larger ones. */
+const payloadBytes = 1_000;
 const tickMs = 10;
 
 export interface ServerWork {
@@ -49,6 +51,7 @@ export async function busiestServer(fleet: Fleet, login: IClientOptions): Promis
       const startMs = clock.monotonicMs() + (n * 1000) / devices;
       for (let second = 0; second < seconds; second += 1) {
         await sleep(clock, Math.max(0, startMs + second * 1000 - clock.monotonicMs()));
+        const payload = randomBytes(payloadBytes);
         await client.publishAsync(`devices/${(n + 1) % devices}`, payload, { qos: 1 });
       }
     }),
