@@ -68,7 +68,8 @@ export const zoneTrials: Trials = {
     site.defer(() => process.exitCode && console.log(fleet.logs()));
     await form(fleet);
     const servers = fleet.members.map(({ host }) => ({ host, port: 1883 }));
-    const options = { servers, connectTimeout: 3_000, keepalive: 5 };
+    // A busy home refuses connects, and by default MQTT.js gives up after a refusal.
+    const options = { servers, connectTimeout: 3_000, keepalive: 5, reconnectOnConnackError: true };
     const ledgers = await readers(options);
     for (const zone of ['north', 'south', 'west']) {
       await statusSays(fleet, /^0 .*survives the loss of any one zone/s);
