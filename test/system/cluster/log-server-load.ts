@@ -13,7 +13,7 @@ const devices = 1_200;
 const seconds = 20;
 /** The time that the cluster gets to place its homes and the leaders of their logs. */
 const settleMs = 30_000;
-/** Payloads are random. NATS compresses large records, and a slower machine writes larger ones. */
+/** Each payload has this many random bytes, so that compression in NATS cannot skew the counts. */
 const payloadBytes = 1_000;
 const tickMs = 10;
 
