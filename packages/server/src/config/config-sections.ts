@@ -6,7 +6,7 @@ import { queueKeys, streamKeys } from '@godwit/broker/stream-keys';
 import { flowKeys, flowsMax, remoteKeys } from '@godwit/flows/keys';
 import { type Keys, list, map, oneOf, table } from '@godwit/runtime/config-keys';
 import type { Config } from './config.ts';
-import { newestDefaults } from './defaults/recommended-defaults.ts';
+import { defaultsVersions } from './defaults/recommended-defaults.ts';
 import { aclKeys, attributeKeys, authKeys, banKeys } from './sections/access-keys.ts';
 import { adminKeys } from './sections/admin-keys.ts';
 import { authenticatorKeys } from './sections/authenticator-keys.ts';
@@ -32,7 +32,7 @@ import {
 
 export const sections: Keys<Config> = {
   defaults: {
-    type: oneOf([newestDefaults]),
+    type: oneOf(defaultsVersions),
     help:
       'Turns on the recommended defaults of that version. A key that you write still wins. ' +
       'Put this line above the first table.',

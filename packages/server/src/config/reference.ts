@@ -5,7 +5,11 @@
  */
 import { writeFileSync } from 'node:fs';
 import { reasonCodeName } from '@godwit/protocol';
-import { newestDefaults, recommendations } from './defaults/recommended-defaults.ts';
+import {
+  defaultsVersions,
+  newestDefaults,
+  recommendations,
+} from './defaults/recommended-defaults.ts';
 import { fieldTexts } from './field-texts.ts';
 import { expectation, nodeAt, rootNode, type SchemaNode, sectionOf } from './schema-node.ts';
 
@@ -114,15 +118,16 @@ ${rows.join('')}`;
 
 function defaultsSection({ description }: SchemaNode): string {
   const rows = recommendations.map(
-    ({ key, value, reason }) => `| \`${key}\` | \`${literal(value)}\` | ${reason} |\n`,
+    ({ key, value, reason, since = defaultsVersions[0] }) =>
+      `| \`${key}\` | \`${literal(value)}\` | ${since} | ${reason} |\n`,
   );
   return `## defaults
 
-${description} \`defaults = "${newestDefaults}"\` stands for these values, and always will.
+${description} A version stands for its own rows and those of older versions, and never changes once it is released.
 \`shutdown.notify\` stays on if \`shutdown.serverReference\` is set.
 
-| Key | Value | Why |
-|---|---|---|
+| Key | Value | Since | Why |
+|---|---|---|---|
 ${rows.join('')}`;
 }
 

@@ -1,17 +1,22 @@
 /**
- * The values that `defaults = "0.6"` stands for. They suit most installations, but are off without
+ * The values that the key `defaults` stands for. They suit most installations, but are off without
  * that key so that an upgrade changes nothing. A released set never changes; add another instead.
  */
 import type { AuthenticatorConfig } from '../config.ts';
 import type { Recommendation } from '../config-sources.ts';
 import { hasAutomaticRechecks, hasRechecks } from '../sections/authenticator-keys.ts';
 
-/** The value of `defaults` that a new installation gets. */
+/** The values of `defaults`, oldest first. Each set includes the sets before it. */
+export const defaultsVersions = ['0.6', '0.7'] as const;
+
+/** The newest released value of `defaults`, which a new installation gets. */
 export const newestDefaults = '0.6';
 
 type Table = Readonly<Record<string, unknown>>;
 
 interface Row extends Recommendation {
+  /** The first set that has the value. Default: the oldest set. */
+  readonly since?: (typeof defaultsVersions)[number];
   /** Whether the value suits the table that has the key, which is undefined if nobody wrote it. */
   suits?(table: Table | undefined): boolean;
 }
@@ -62,9 +67,15 @@ export const recommendations: readonly Row[] = [
   },
 ];
 
-/** The recommended values for the keys that `written` leaves open. It need not be valid. */
+/**
+ * The recommended values for the keys that `written` leaves open. It need not be valid. The values
+ * are those of its key `defaults`, or else of {@link newestDefaults}.
+ */
 export function recommendedFor(written: Table): Recommendation[] {
-  return recommendations.flatMap(({ key, value, reason, suits }) => {
+  const versions: readonly unknown[] = defaultsVersions;
+  const chosen = versions.indexOf(written.defaults ?? newestDefaults);
+  return recommendations.flatMap(({ key, value, reason, since, suits }) => {
+    if (versions.indexOf(since) > chosen) return [];
     const [section, name, nameInItem] = key.split('.');
     const found = written[section];
     const items = Array.isArray(found) ? found : [];
