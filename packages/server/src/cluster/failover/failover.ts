@@ -1,4 +1,18 @@
-/** A node's roles for one home: it keeps a copy as a door, takes over, and is a door again. */
+/**
+ * A node's roles for one home (leader election and failover).
+ *
+ *     no copy → building a copy → standby → candidate → running the home → standby
+ *
+ * The node's `Duty` says whether it keeps a copy. A standby becomes a candidate when `takeoverReason`
+ * finds that the home needs a node, and claims the home after its `takeoverDelayMs`. A term ends
+ * with a handover or an error. After an error of its own, the node builds its copy again.
+ *
+ * - Only a node whose copy is up to date claims a home.
+ * - The home log lets one claim win. A wrong delay can cost time, but never data.
+ * - Every delay ends, so the worst candidate runs the home if no other does.
+ *
+ * See docs/internals/cluster-decisions.md and docs/adr/0010-cluster.md.
+ */
 
 import { clusterProblem } from '@godwit/admin';
 import { sleep } from '@godwit/runtime';
@@ -11,6 +25,14 @@ import {
 } from '@godwit/storage-local/replicated';
 import { ClusterRefusal } from '../membership/node-context.ts';
 import { type HomeReport, isPreloading, silentMs } from '../membership/peers.ts';
+import {
+  distrustMs,
+  type HomeFailures,
+  isWilling,
+  type Standing,
+  standingOf,
+  takeoverDelayMs,
+} from '../membership/standing.ts';
 import { WakeableSleep } from '../membership/wakeable-sleep.ts';
 import { HomePreload } from './home-preload.ts';
 import { HomeTerm } from './home-term.ts';
@@ -21,20 +43,8 @@ import type { TakeoverReason } from './takeover-reason.ts';
 const stepMs = 100;
 /** A resting standby wakes for each home record, and after this long at the latest. */
 const restMs = 1_000;
-/** A node that is draining, has a wrong clock or failed its last term lets the others go first. */
-const holdBackMs = 3_000;
-/** A node that is set aside takes a home over only if no other has done so in this time. */
-const asideMs = 7_000;
-/** A node that may run out of memory as the home tries last. */
-const tooSmallMs = 8_000;
-/** The head start of the preferred node. With one home, that is the node that started last. */
-const headStartMs = 1_500;
-/** The head start for a home that has never run. No client waits for it yet. */
-const firstStartMs = 10_000;
 /** A handover waits this long, so that the last report of a dead node cannot cause one. */
 const handOverMs = silentMs + 1_000;
-/** After a fault of its own, a node is given no running home for this long. */
-const distrustMs = 600_000;
 const copyRetryMs = 5_000;
 const copyAlarmMs = 15_000;
 
@@ -48,8 +58,8 @@ export interface Duty {
   readonly hasSuccessor: boolean;
 }
 
-export class Failover {
-  /** Monotonic time until which the node counts as unhealthy, after a term that failed. */
+export class Failover implements HomeFailures {
+  hasLostTerm = false;
   distrustedUntilMs = 0;
   /** Null unless this node is the home. */
   term: HomeTerm | null = null;
@@ -62,7 +72,6 @@ export class Failover {
   #hasCopyFailed = false;
   #copiedMs = 0;
   #dueSinceMs: number | null = null;
-  #hasFailed = false;
   #wasAsideForDisk = false;
 
   constructor(parts: HomeParts) {
@@ -128,7 +137,7 @@ export class Failover {
         this.#forgiveMendedDisk();
         const copy = await this.#follow();
         await this.#preload.tend(copy);
-        if (door.routes.to(home) !== null) this.#hasFailed = false;
+        if (door.routes.to(home) !== null) this.hasLostTerm = false;
         if (copy !== null && !isStopping()) await this.#takeOverIfDue(copy);
         await (this.#mayRest ? pause.sleep(restMs) : sleep(clock, stepMs, stopping));
       }
@@ -138,16 +147,12 @@ export class Failover {
   }
 
   get candidateSinceMs(): number | undefined {
-    return this.canTakeOver && !this.holdsBack && !this.#isTooSmall ? this.#startedAtMs : undefined;
+    const isCandidate = this.canTakeOver && isWilling(this.#standing) && !this.#isShortOfMemory;
+    return isCandidate ? this.#startedAtMs : undefined;
   }
 
-  get isSetAside(): boolean {
-    return this.#parts.firstRecord()?.aside?.instance === this.#parts.instance;
-  }
-
-  get holdsBack(): boolean {
-    const { peers, door } = this.#parts;
-    return this.#hasFailed || peers.isOutvoted || door.isDraining || door.isStopping;
+  get #standing(): Standing {
+    return standingOf(this.#parts, [this], this.#parts.clock.monotonicMs());
   }
 
   /** Whether the copy may wait for the home record to say which logs have grown. */
@@ -155,7 +160,7 @@ export class Failover {
     return this.#parts.watch.isCalm && !this.#preload.isRunning;
   }
 
-  get #isTooSmall(): boolean {
+  get #isShortOfMemory(): boolean {
     return !this.#preload.isRunning && this.#parts.isTooSmallFor(this.#parts.key);
   }
 
@@ -170,7 +175,7 @@ export class Failover {
 
   /** A term that the disk has ended no longer counts once the cluster has taken the machine back. */
   #forgiveMendedDisk(): void {
-    const { isSetAside } = this;
+    const isSetAside = this.#standing === 'setAside';
     if (this.#wasAsideForDisk && !isSetAside) {
       this.distrustedUntilMs = 0;
       this.#parts.alarms.set('term', null);
@@ -223,11 +228,12 @@ export class Failover {
       return;
     }
     this.#dueSinceMs ??= clock.monotonicMs();
-    const yields = this.#yields(reason);
-    const isNew = this.#duty !== null && seen.record.superblock === '';
-    const yieldMs = !yields ? 0 : isNew ? firstStartMs : headStartMs;
-    const heldMs = this.isSetAside ? asideMs : this.holdsBack ? holdBackMs : yieldMs;
-    const waitMs = this.#isTooSmall ? tooSmallMs : heldMs;
+    const waitMs = takeoverDelayMs({
+      standing: this.#standing,
+      isPreferred: this.#isPreferred(reason),
+      isShortOfMemory: this.#isShortOfMemory,
+      isNewHome: this.#duty !== null && seen.record.superblock === '',
+    });
     if (clock.monotonicMs() - this.#dueSinceMs < waitMs) return;
     const { node, link } = cluster;
     // If this fails, another node was first or the quorum is gone; the watch will show which.
@@ -241,16 +247,16 @@ export class Failover {
     await this.#serve(lease, copy);
   }
 
-  /** Whether another node should get the first chance to take over. */
-  #yields(reason: TakeoverReason): boolean {
+  /** Whether this node should get the first chance to take over. */
+  #isPreferred(reason: TakeoverReason): boolean {
     const { peers, key } = this.#parts;
-    if (this.#preload.isRunning) return false;
+    if (this.#preload.isRunning) return true;
     const copies = peers.reports.flatMap(({ holdings }) => holdings?.homes ?? []);
-    if (copies.some(copy => copy.key === key && isPreloading(copy))) return true;
-    if (this.#duty !== null) return !this.#duty.isTarget;
+    if (copies.some(copy => copy.key === key && isPreloading(copy))) return false;
+    if (this.#duty !== null) return this.#duty.isTarget;
     // In a rolling restart, a node that has had its turn will not hand over again.
     const hasYounger = peers.reports.some(peer => (peer.candidateSinceMs ?? 0) > this.#startedAtMs);
-    return reason === 'no home' && hasYounger;
+    return reason !== 'no home' || !hasYounger;
   }
 
   async #serve(lease: HomeLease, copy: DiskCopy): Promise<void> {
@@ -259,7 +265,7 @@ export class Failover {
     const term = new HomeTerm(parts, lease);
     counters.clusterTakeovers += 1;
     this.term = term;
-    this.#hasFailed = false;
+    this.hasLostTerm = false;
     let isDiskSuspect = false;
     try {
       await term.run(copy, this.#preload);
@@ -270,7 +276,7 @@ export class Failover {
     } catch (error) {
       const { message } = error as Error;
       counters.clusterHomeFailures += 1;
-      this.#hasFailed = !isLocked(error);
+      this.hasLostTerm = !isLocked(error);
       log.warn(`${label}this node is no longer the home and has stopped writing`, {
         reason: message,
       });

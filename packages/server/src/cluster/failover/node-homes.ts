@@ -16,6 +16,7 @@ import { memoryLack } from '../membership/node-memory.ts';
 import { type Holdings, isPreloading, type NodeReport } from '../membership/peers.ts';
 import { type CopyState, type NodeFacts, placeHomes } from '../membership/placement.ts';
 import { firstHome, type Layout, singleLayout } from '../membership/share-log.ts';
+import { isWilling, type Standing, standingOf } from '../membership/standing.ts';
 import { WakeableSleep } from '../membership/wakeable-sleep.ts';
 import { removeOtherCopies } from './copy-folder.ts';
 import { HomeSlot } from './home-slot.ts';
@@ -87,12 +88,17 @@ export class NodeHomes {
     return this.terms.length > 0 ? 'home' : 'door';
   }
 
+  get standing(): Standing {
+    const failures = this.all.map(({ failover }) => failover);
+    return standingOf(this.#parts, failures, this.#parts.clock.monotonicMs());
+  }
+
   get holdings(): Holdings {
     const { cluster, clock } = this.#parts;
     const { rebalanceSeconds = defaultRebalanceSeconds } = cluster;
     const healthyMs = clock.monotonicMs() - this.#healthySinceMs;
     return {
-      isWilling: !this.all.some(({ failover }) => failover.holdsBack),
+      isWilling: isWilling(this.standing),
       isSettled: rebalanceSeconds > 0 && healthyMs >= rebalanceSeconds * 1000,
       homes: this.all.flatMap(({ failover }) => failover.report ?? []),
       room: this.#parts.memory.room(this.terms.length),
@@ -234,16 +240,13 @@ export class NodeHomes {
 
   #checkHealth(): void {
     const { clock, door } = this.#parts;
-    const { isWilling, homes } = this.holdings;
     const isHealthy =
-      isWilling &&
-      homes.every(({ state }) => state !== 'failed') &&
+      this.standing === 'fit' &&
+      this.holdings.homes.every(({ state }) => state !== 'failed') &&
       !door.routes.isAnyCutOff &&
       door.routes.isReady;
     const sinceMs = Math.min(this.#healthySinceMs, clock.monotonicMs());
-    this.#healthySinceMs = isHealthy
-      ? Math.max(sinceMs, ...this.all.map(({ failover }) => failover.distrustedUntilMs))
-      : Number.POSITIVE_INFINITY;
+    this.#healthySinceMs = isHealthy ? sinceMs : Number.POSITIVE_INFINITY;
   }
 
   /** Plans the moves of this node's large homes: of all before a stop, or of one to even out the load. */
@@ -268,11 +271,11 @@ export class NodeHomes {
   #giveUpHomesIfAside(): void {
     const { clock, cluster } = this.#parts;
     const nowMs = clock.monotonicMs();
-    this.#asideSinceMs = this.first.failover.isSetAside ? (this.#asideSinceMs ?? nowMs) : null;
+    this.#asideSinceMs = this.standing === 'setAside' ? (this.#asideSinceMs ?? nowMs) : null;
     if (this.#asideSinceMs === null) return;
     const { preloadSecondsMax = defaultPreloadSecondsMax } = cluster;
     const mayWait = nowMs - this.#asideSinceMs < preloadSecondsMax * 1000;
-    const willing = [...this.#nodeFacts().values()].filter(({ isWilling }) => isWilling);
+    const willing = [...this.#nodeFacts().values()].filter(node => node.isWilling);
     for (const [at, slot] of this.all.entries()) {
       if (slot.failover.term === null || (mayWait && this.#successors.isAwaited(slot.parts.key)))
         continue;

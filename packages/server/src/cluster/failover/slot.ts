@@ -21,7 +21,7 @@ export interface Slot {
   readonly parts: Pick<HomeParts, 'home' | 'key' | 'cluster' | 'watch'> & {
     readonly alarms: Pick<NodeAlarms, 'all' | 'set'>;
   };
-  readonly failover: Pick<Failover, 'report' | 'holdsBack' | 'distrustedUntilMs' | 'assign'> & {
+  readonly failover: Pick<Failover, 'report' | 'hasLostTerm' | 'distrustedUntilMs' | 'assign'> & {
     /** Null unless this node is the home. */
     readonly term: SlotTerm | null;
   };

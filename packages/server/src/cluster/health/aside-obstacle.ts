@@ -2,6 +2,7 @@
 import type { HomeRecord, ServerState } from '@godwit/storage-local/replicated';
 import { memoryLack } from '../membership/node-memory.ts';
 import { isPreloading, type NodeReport } from '../membership/peers.ts';
+import { canStandIn } from '../membership/standing.ts';
 
 export interface ClusterFacts {
   /** The value of `cluster.setAside`. */
@@ -29,7 +30,7 @@ export function asideObstacle(
   if (reports.some(one => one.health === undefined || one.version !== reports[0].version))
     return 'the nodes run different versions';
   if (!hasQuorumWithout(server, facts)) return 'the other log servers have no quorum';
-  const others = reports.filter(one => one.node !== node && canRunHomes(one));
+  const others = reports.filter(one => one.node !== node && canStandIn(one));
   if (others.length === 0) return 'no other node can run the homes';
   const records = [...facts.records.values()];
   for (const [key, record] of facts.records) {
@@ -41,11 +42,6 @@ export function asideObstacle(
     if (!hasSuccessor) return 'no other node has the copies and the memory for its homes';
   }
   return null;
-}
-
-function canRunHomes({ role, holdings, alarmCodes = [] }: NodeReport): boolean {
-  const hasFailed = alarmCodes.some(({ code }) => code === 'term-failed');
-  return role !== 'starting' && holdings?.isWilling === true && !hasFailed;
 }
 
 /** Whether the log servers that are up form a quorum of each log without this one. */

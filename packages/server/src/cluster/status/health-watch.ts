@@ -63,7 +63,7 @@ export class HealthWatch {
   get stats(): Readonly<Record<string, number>> {
     const { space, syncsMs } = this.disk;
     return {
-      clusterIsSetAside: Number(this.#homes.first.failover.isSetAside),
+      clusterIsSetAside: Number(this.#homes.standing === 'setAside'),
       ...(space && { clusterDiskFreeBytes: space.freeBytes }),
       ...(syncsMs.length > 0 && { clusterDiskSyncSeconds: syncsMs[syncsMs.length >> 1] / 1000 }),
     };
@@ -119,10 +119,10 @@ export class HealthWatch {
   }
 
   #shouldPause(facts: JudgeFacts, due: NodeAside | undefined): boolean {
-    const { first, all } = this.#homes;
+    const { standing, all } = this.#homes;
     const own = this.health?.server;
     return this.#pause.update({
-      isHarmful: first.failover.isSetAside && stopsLogServer(facts.record.aside),
+      isHarmful: standing === 'setAside' && stopsLogServer(facts.record.aside),
       isExpected: due?.instance === this.#parts.instance && stopsLogServer(due),
       isConnected: facts.servers.some(one => one.name !== own && one.error === null && !one.isLate),
       areHomesWriting: all.every(({ parts }) => parts.watch.isAlive),

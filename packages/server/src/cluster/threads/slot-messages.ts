@@ -59,7 +59,7 @@ export interface SlotData {
   readonly input: SlotInput;
 }
 
-export interface SlotState extends Pick<Failover, 'report' | 'holdsBack' | 'distrustedUntilMs'> {
+export interface SlotState extends Pick<Failover, 'report' | 'hasLostTerm' | 'distrustedUntilMs'> {
   /** Null unless this node is the home. */
   readonly replicas: Pick<HomeReplicas, 'leaders' | 'behind'> | null;
   readonly isServing: boolean;

@@ -134,11 +134,11 @@ export class SlotWorker {
 
   /** @param isDue reports even without a change, as a sign of life */
   #report(isDue = true): void {
-    const { term, report, holdsBack, distrustedUntilMs } = this.#slot.failover;
+    const { term, report, hasLostTerm, distrustedUntilMs } = this.#slot.failover;
     const { door, home, alarms } = this.#slot.parts;
     const state: SlotState = {
       report,
-      holdsBack,
+      hasLostTerm,
       distrustedUntilMs,
       replicas: term && { leaders: term.replicas.leaders, behind: term.replicas.behind },
       isServing: term !== null && door.routes.to(home) === term,

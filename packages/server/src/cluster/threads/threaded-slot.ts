@@ -16,6 +16,7 @@ import { homeContext, type Slot } from '../failover/slot.ts';
 import type { CutRequest } from '../membership/append-gate.ts';
 import { ClusterRefusal, type HomeContext } from '../membership/node-context.ts';
 import type { ThreadPace } from '../membership/node-health.ts';
+import { distrustMs } from '../membership/standing.ts';
 import { emptyDirectory, HomeLinks } from './home-links.ts';
 import {
   changesOf,
@@ -33,12 +34,10 @@ const retryMs = 5_000;
 const hungMs = 15_000;
 /** A thread that has sent no report for this long is ended. Its lease has run out long before. */
 const silentMsMax = 120_000;
-/** After the death of a thread, the node is given no running home for this long. */
-const distrustMs = 600_000;
 
 const withoutThread: Omit<SlotState, 'distrustedUntilMs'> = {
   report: null,
-  holdsBack: false,
+  hasLostTerm: false,
   replicas: null,
   isServing: false,
   latePace: null,
@@ -92,7 +91,7 @@ export class ThreadedSlot implements Slot {
   }
 
   get failover(): Slot['failover'] {
-    const { report, holdsBack, distrustedUntilMs, replicas } = this.#state;
+    const { report, hasLostTerm, distrustedUntilMs, replicas } = this.#state;
     const { key, door } = this.#context;
     const isStarting = this.#duty?.copy === 'wanted' && !door.isStopping;
     const state = this.#hasDied ? 'failed' : 'building';
@@ -101,7 +100,7 @@ export class ThreadedSlot implements Slot {
       report: this.#isHung
         ? { key, position: 0, state: 'failed' }
         : (report ?? (isStarting ? { key, position: 0, state } : null)),
-      holdsBack,
+      hasLostTerm,
       distrustedUntilMs,
       term: replicas && { replicas: { ...replicas, suspect } },
       assign: duty => {
