@@ -240,7 +240,7 @@ export class ClusterNode {
   async #open(): Promise<void> {
     const { linkPort, door, cluster } = this.#parts;
     const { admin, listeners } = this.#started;
-    await this.#homes.first.parts.folder.open();
+    await this.#homes.open();
     await this.#startThreads();
     await linkPort.open(this.#threads?.bindLinkPort.bind(this.#threads));
     if (admin.port !== undefined) {

@@ -1,16 +1,33 @@
 /** Everything that a node has for one home: the watch on its record, the copy, and the node's role. */
 
+import type { Alarm } from '@godwit/admin';
+import type { RefusalLog } from '@godwit/broker';
 import { sleep } from '@godwit/runtime';
 import type { HomeRecord } from '@godwit/storage-local/replicated';
 import type { HomeRoute } from '../door/routes.ts';
 import type { CutRequest } from '../membership/append-gate.ts';
+import type { NodeReport } from '../membership/peers.ts';
 import { CopyFolder } from './copy-folder.ts';
 import { Failover } from './failover.ts';
 import { HomeWatch } from './home-watch.ts';
+import type { Maintenance } from './maintenance.ts';
 import type { HomeParts, OtherHomes, SlotNode } from './node-parts.ts';
 import { homeContext, type Slot } from './slot.ts';
 
 const stepMs = 50;
+
+/** What a node knows of home 0, which speaks for the whole cluster. */
+export interface FirstHomeView {
+  readonly record: HomeRecord | undefined;
+  readonly hasQuorum: boolean;
+  readonly copy: Pick<NodeReport, 'position' | 'copyUpdatedAtMs' | 'candidateSinceMs'>;
+  /** The alarms of all homes; empty unless this node runs home 0. */
+  alarms(): readonly Alarm[];
+  /** The list of refused clients; undefined unless this node runs home 0. */
+  readonly refusals: RefusalLog | undefined;
+  /** Stores who is set aside; null unless this node serves home 0. */
+  readonly maintenance: Pick<Maintenance, 'record' | 'setAside'> | null;
+}
 
 export class HomeSlot implements Slot {
   readonly parts: HomeParts;
@@ -30,6 +47,20 @@ export class HomeSlot implements Slot {
 
   get route(): HomeRoute | null {
     return this.failover.term ?? this.parts.watch.link;
+  }
+
+  get view(): FirstHomeView {
+    const { watch, folder } = this.parts;
+    const { term, candidateSinceMs } = this.failover;
+    const { position } = term ?? folder;
+    return {
+      record: watch.seen?.record,
+      hasQuorum: watch.hasQuorum,
+      copy: { position, copyUpdatedAtMs: folder.updatedAtMs, candidateSinceMs },
+      alarms: () => term?.alarms ?? [],
+      refusals: term?.server?.broker.refusals,
+      maintenance: term?.maintenance ?? null,
+    };
   }
 
   start(prepared: Promise<void>, onFailure: (error: Error) => void): void {

@@ -19,11 +19,11 @@ import { firstHome, type Layout, singleLayout } from '../membership/share-log.ts
 import { isWilling, type Standing, standingOf } from '../membership/standing.ts';
 import { WakeableSleep } from '../membership/wakeable-sleep.ts';
 import { removeOtherCopies } from './copy-folder.ts';
-import { HomeSlot } from './home-slot.ts';
+import { type FirstHomeView, HomeSlot } from './home-slot.ts';
 import type { HomeWatch } from './home-watch.ts';
 import { joinCluster } from './join-cluster.ts';
 import type { NodeParts, OtherHomes } from './node-parts.ts';
-import { factsOf, type Slot, type SlotTerm } from './slot.ts';
+import { factsOf, type HomeView, type Slot, type SlotTerm, viewOf } from './slot.ts';
 import { isLarge, Successors } from './successors.ts';
 
 const stepMs = 200;
@@ -33,11 +33,11 @@ const restMs = 1_000;
 const handOverMs = 12_000;
 
 export class NodeHomes {
-  readonly first: HomeSlot;
   /** Creates the `Slot` of each home but home 0. `NodeThreads` replaces this function before `run`. */
   newSlot = (node: NodeParts & OtherHomes, home: string, key: string): Slot =>
     new HomeSlot(node, home, key);
   readonly #parts: NodeParts & OtherHomes;
+  readonly #first: HomeSlot;
   readonly #onFailure: (error: Error) => void;
   /** By key, in the order of the share map. */
   #slots: ReadonlyMap<string, Slot>;
@@ -57,7 +57,7 @@ export class NodeHomes {
   constructor(parts: NodeParts, onFailure: (error: Error) => void) {
     this.#parts = {
       ...parts,
-      firstRecord: () => this.first.parts.watch.seen?.record,
+      firstRecord: () => this.#first.parts.watch.seen?.record,
       runningHomes: () => this.terms.length,
       isTooSmallFor: key => this.#lacksMemory(parts.memory.room(this.terms.length), key),
       reach: key => this.#slots.get(key)?.route ?? null,
@@ -66,12 +66,20 @@ export class NodeHomes {
     this.#successors = new Successors(parts.clock);
     this.#pause = new WakeableSleep(parts.clock, parts.stopping);
     this.#startedAtMs = parts.clock.wallMs();
-    this.first = new HomeSlot(this.#parts, firstHome, firstHomeKey);
-    this.#slots = new Map([[firstHomeKey, this.first]]);
+    this.#first = new HomeSlot(this.#parts, firstHome, firstHomeKey);
+    this.#slots = new Map([[firstHomeKey, this.#first]]);
   }
 
   get all(): readonly Slot[] {
     return [...this.#slots.values()];
+  }
+
+  get views(): readonly HomeView[] {
+    return this.all.map(viewOf);
+  }
+
+  get first(): FirstHomeView {
+    return this.#first.view;
   }
 
   /** The terms of the homes that this node runs. */
@@ -109,12 +117,17 @@ export class NodeHomes {
     };
   }
 
+  /** Opens the copy of home 0. Call it before `run`. */
+  open(): Promise<void> {
+    return this.#first.parts.folder.open();
+  }
+
   /** Runs until the node stops. Rejects when the node must not be part of the cluster. */
   async run(): Promise<void> {
     const { clock, stopping, shares } = this.#parts;
     shares.follower.listen(stopping, () => this.#pause.wake());
-    this.#follow(this.first.parts.watch);
-    await joinCluster(this.first.parts, this.#parts.peers);
+    this.#follow(this.#first.parts.watch);
+    await joinCluster(this.#first.parts, this.#parts.peers);
     try {
       while (!stopping.aborted) {
         await this.#followLayout();
@@ -122,7 +135,7 @@ export class NodeHomes {
         this.#nameSuccessors();
         this.#assignDuties();
         this.#giveUpHomesIfAside();
-        if (!this.#hasJoined) this.first.takeRoles(Promise.resolve(), this.#onFailure);
+        if (!this.#hasJoined) this.#first.takeRoles(Promise.resolve(), this.#onFailure);
         this.#hasJoined = true;
         const mayRest = !this.map.move && this.all.every(({ parts }) => parts.watch.isCalm);
         await (mayRest ? this.#pause.sleep(restMs) : sleep(clock, stepMs, stopping));
@@ -139,9 +152,9 @@ export class NodeHomes {
   async handOver(): Promise<void> {
     await this.#awaitPreloads();
     const untilMs = this.#parts.clock.monotonicMs() + handOverMs;
-    const others = this.all.filter(slot => slot !== this.first);
+    const others = this.all.filter(slot => slot !== this.#first);
     await Promise.all(others.map(slot => slot.handOver(untilMs - handOverMs / 3)));
-    await this.first.handOver(untilMs);
+    await this.#first.handOver(untilMs);
   }
 
   /** Answers a backup's `CutRequest`. */
@@ -182,7 +195,7 @@ export class NodeHomes {
     if (layout !== this.#layout) this.#setSlots(layout ?? singleLayout, record.clusterId);
     this.#layout = layout;
     door.routes.setMap(layout?.map ?? null);
-    const isOwnCluster = record.clusterId === this.first.parts.folder.clusterId;
+    const isOwnCluster = record.clusterId === this.#first.parts.folder.clusterId;
     if (layout !== null && record.phase === 'serving' && isOwnCluster) this.#save(layout);
   }
 
@@ -221,7 +234,7 @@ export class NodeHomes {
     this.#saved = saved;
     this.#queueDiskWork(async () => {
       if (saved !== this.#saved) return;
-      if (map !== singleLayout.map) await this.first.parts.folder.saveMap(map);
+      if (map !== singleLayout.map) await this.#first.parts.folder.saveMap(map);
       await removeOtherCopies(dataDir, map.homes);
     });
   }
@@ -286,7 +299,7 @@ export class NodeHomes {
   #assignDuties(): void {
     const { all } = this;
     if (all.length === 1) {
-      this.first.failover.assign(null);
+      this.#first.failover.assign(null);
       return;
     }
     const { cluster, door, peers } = this.#parts;

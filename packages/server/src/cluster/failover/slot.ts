@@ -1,6 +1,7 @@
 /** A node's work for one home as the rest of the node sees it, on whichever thread it runs. */
 
 import { setMaxListeners } from 'node:events';
+import type { ClusterProblem } from '@godwit/admin';
 import type { HomeRecord } from '@godwit/storage-local/replicated';
 import type { HomeRoute } from '../door/routes.ts';
 import type { CutRequest } from '../membership/append-gate.ts';
@@ -11,6 +12,7 @@ import type { HomeFacts } from '../membership/placement.ts';
 import { firstHome } from '../membership/share-log.ts';
 import type { Failover } from './failover.ts';
 import type { HomeReplicas } from './home-replicas.ts';
+import type { HomeWatch } from './home-watch.ts';
 import type { HomeParts } from './node-parts.ts';
 
 export interface SlotTerm {
@@ -63,6 +65,21 @@ export function homeContext<Node extends NodeContext>(
   };
   setMaxListeners(32, context.stopping);
   return context;
+}
+
+/** What a node knows of one home, for its report and its status. */
+export interface HomeView extends Pick<HomeWatch, 'isAlive' | 'unlinkedNode' | 'carried'> {
+  readonly name: string;
+  readonly key: string;
+  readonly record: HomeRecord | undefined;
+  readonly problems: readonly ClusterProblem[];
+  readonly latePace: Slot['latePace'];
+}
+
+export function viewOf({ parts: { home, key, watch, alarms }, latePace }: Slot): HomeView {
+  const { seen, isAlive, unlinkedNode, carried } = watch;
+  const watched = { record: seen?.record, isAlive, unlinkedNode, carried };
+  return { ...watched, name: home, key, problems: alarms.all, latePace };
 }
 
 export function factsOf({ parts, failover }: Slot): HomeFacts {

@@ -2,8 +2,8 @@
 import { clusterProblem } from '@godwit/admin';
 import type { NodeAside, ServerState } from '@godwit/storage-local/replicated';
 import { hostOf } from '../../config/cluster-config.ts';
-import type { NodeHomes } from '../failover/node-homes.ts';
-import type { NodeParts } from '../failover/node-parts.ts';
+import type { FirstHomeView } from '../failover/home-slot.ts';
+import type { HomeView } from '../failover/slot.ts';
 import { AsideJudge, type JudgeFacts } from '../health/aside-judge.ts';
 import { hasQuorumWithout } from '../health/aside-obstacle.ts';
 import { type CheckedDisk, DiskCheck, diskOf } from '../health/disk-check.ts';
@@ -12,8 +12,10 @@ import { LogServerPause, stopsLogServer } from '../health/log-server-pause.ts';
 import { PaceMeter } from '../health/pace-meter.ts';
 import { PeerHistory } from '../health/peer-history.ts';
 import { TrafficMeter } from '../health/traffic-meter.ts';
-import type { NodeHealth } from '../membership/node-health.ts';
-import type { NodeReport } from '../membership/peers.ts';
+import type { NodeContext } from '../membership/node-context.ts';
+import type { DoorHealth, NodeHealth } from '../membership/node-health.ts';
+import type { NodeReport, Peers } from '../membership/peers.ts';
+import type { Standing } from '../membership/standing.ts';
 
 /** Replacements for what a node measures on its machine. */
 export interface Sensors {
@@ -31,6 +33,19 @@ export interface HealthOptions {
   readonly pauseLogServer?: (isPaused: boolean) => void;
 }
 
+interface WatchedNode extends NodeContext {
+  readonly dataDir: string;
+  readonly peers: Pick<Peers, 'reports' | 'wallMs'>;
+  readonly door: { readonly threads: { readonly health: DoorHealth } | null };
+}
+
+export interface WatchedHomes {
+  readonly role: NodeReport['role'];
+  readonly standing: Standing;
+  readonly views: readonly HomeView[];
+  readonly first: FirstHomeView;
+}
+
 export class HealthWatch {
   /** Undefined until the first call of `measure`. */
   health: NodeHealth | undefined;
@@ -38,15 +53,15 @@ export class HealthWatch {
   serverBytesMax: number = Number.POSITIVE_INFINITY;
   readonly disk: DiskCheck;
   readonly meter: PaceMeter;
-  readonly #parts: NodeParts;
-  readonly #homes: NodeHomes;
+  readonly #parts: WatchedNode;
+  readonly #homes: WatchedHomes;
   readonly #traffic: TrafficMeter;
   readonly #history = new PeerHistory();
   readonly #judge = new AsideJudge();
   readonly #pause = new LogServerPause();
   readonly #pauseLogServer: HealthOptions['pauseLogServer'];
 
-  constructor(parts: NodeParts, homes: NodeHomes, { sensors, pauseLogServer }: HealthOptions) {
+  constructor(parts: WatchedNode, homes: WatchedHomes, { sensors, pauseLogServer }: HealthOptions) {
     this.#pauseLogServer = pauseLogServer;
     this.#parts = parts;
     this.#homes = homes;
@@ -72,7 +87,7 @@ export class HealthWatch {
   /** Updates `health`. Call it once a second, with the free bytes of the log servers by their id. */
   measure(rooms: NodeReport['rooms']): void {
     const { servers } = this.#parts.logs;
-    const { all, role } = this.#homes;
+    const { views, role } = this.#homes;
     const doors = this.#parts.door.threads?.health;
     const server = this.#ownServer(servers);
     const roomBytes = server && rooms[server.id];
@@ -86,9 +101,9 @@ export class HealthWatch {
       syncsMs: this.disk.syncsMs,
       diskError: this.disk.error,
       roomBytes: known.length > 0 ? Math.floor(Math.min(...known)) : undefined,
-      pace: all.find(({ latePace }) => latePace)?.latePace ?? doors?.latePace ?? this.meter.pace,
+      pace: views.find(({ latePace }) => latePace)?.latePace ?? doors?.latePace ?? this.meter.pace,
       hungThread: doors?.hungThread,
-      unlinked: [...new Set(all.flatMap(({ parts }) => parts.watch.unlinkedNode ?? []))],
+      unlinked: [...new Set(views.flatMap(home => home.unlinkedNode ?? []))],
       lagging,
       trafficBytes: this.#traffic.measure(lagging.length > 0),
       unsteady,
@@ -98,9 +113,9 @@ export class HealthWatch {
   /** Call it once a second, with this node's newest report. */
   judge(own: NodeReport): void {
     const { peers, logs, machines, cluster } = this.#parts;
-    const { first, all } = this.#homes;
-    const maintenance = first.failover.term?.maintenance;
-    const record = maintenance?.record ?? first.parts.firstRecord();
+    const { first, views } = this.#homes;
+    const { maintenance } = first;
+    const record = maintenance?.record ?? first.record;
     if (record === undefined) return;
     const facts: JudgeFacts = {
       record,
@@ -108,7 +123,7 @@ export class HealthWatch {
       reports: [...new Map([...peers.reports, own].map(one => [one.node, one])).values()],
       servers: logs.servers,
       holders: Object.values(machines?.layout?.holders ?? {}),
-      records: new Map(all.map(({ parts }) => [parts.key, parts.watch.seen?.record])),
+      records: new Map(views.map(home => [home.key, home.record])),
       neededBytes: this.#neededBytes,
       wallMs: peers.wallMs(),
     };
@@ -119,20 +134,20 @@ export class HealthWatch {
   }
 
   #shouldPause(facts: JudgeFacts, due: NodeAside | undefined): boolean {
-    const { standing, all } = this.#homes;
+    const { standing, views } = this.#homes;
     const own = this.health?.server;
     return this.#pause.update({
       isHarmful: standing === 'setAside' && stopsLogServer(facts.record.aside),
       isExpected: due?.instance === this.#parts.instance && stopsLogServer(due),
       isConnected: facts.servers.some(one => one.name !== own && one.error === null && !one.isLate),
-      areHomesWriting: all.every(({ parts }) => parts.watch.isAlive),
+      areHomesWriting: views.every(home => home.isAlive),
       areHomesServing: facts.records.values().every(record => record?.phase === 'serving'),
       haveOthersQuorum: hasQuorumWithout(own, facts),
     });
   }
 
   get #neededBytes(): number {
-    const { length } = this.#homes.map.homes;
+    const { length } = this.#homes.views;
     return neededRoom(this.#parts.machines?.homesPerServer(length) ?? length, this.serverBytesMax);
   }
 

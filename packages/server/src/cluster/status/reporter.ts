@@ -7,19 +7,20 @@ import {
   type ClusterStatus,
   clusterProblem,
 } from '@godwit/admin';
+import type { ShareMap } from '@godwit/broker';
 import { sleep } from '@godwit/runtime';
 import { worstAlarm } from '@godwit/runtime/internal';
 import { NEWEST_FORMAT } from '@godwit/storage-local';
 import { isLoopback } from '../../loopback.ts';
 import { version } from '../../version.ts';
 import { clockFault } from '../failover/join-cluster.ts';
-import type { NodeHomes } from '../failover/node-homes.ts';
 import type { NodeParts } from '../failover/node-parts.ts';
+import type { SlotTerm } from '../failover/slot.ts';
 import { checkServers } from '../membership/check-servers.ts';
 import type { AlarmSource } from '../membership/node-alarms.ts';
-import type { NodeReport } from '../membership/peers.ts';
+import type { Holdings, NodeReport } from '../membership/peers.ts';
 import { clusterStatus } from './cluster-status.ts';
-import { type HealthOptions, HealthWatch } from './health-watch.ts';
+import { type HealthOptions, HealthWatch, type WatchedHomes } from './health-watch.ts';
 import { settingsDigest } from './settings-digest.ts';
 
 const reportMs = 1_000;
@@ -29,11 +30,17 @@ const homeAlarmsMax = 50;
 const messageLengthMax = 1_000;
 const expiryAlarmMs = 14 * 24 * 3600 * 1000;
 
+interface ReportedHomes extends WatchedHomes {
+  readonly map: ShareMap;
+  readonly holdings: Holdings;
+  readonly terms: readonly SlotTerm[];
+}
+
 export class Reporter {
   /** The status at the last report; null before the first. */
   recentStatus: ClusterStatus | null = null;
   readonly #parts: NodeParts;
-  readonly #homes: NodeHomes;
+  readonly #homes: ReportedHomes;
   readonly #health: HealthWatch;
   readonly #version = version();
   readonly #times = new AlarmTimes();
@@ -41,7 +48,7 @@ export class Reporter {
   #rooms: NodeReport['rooms'] = {};
   #settings: NodeReport['settings'] = {};
 
-  constructor(parts: NodeParts, homes: NodeHomes, options: HealthOptions) {
+  constructor(parts: NodeParts, homes: ReportedHomes, options: HealthOptions) {
     this.#parts = parts;
     this.#homes = homes;
     this.#health = new HealthWatch(parts, homes, options);
@@ -71,29 +78,25 @@ export class Reporter {
 
   status(): ClusterStatus {
     const { cluster, peers, logs } = this.#parts;
-    const { watch } = this.#homes.first.parts;
+    const { first, map, views } = this.#homes;
     const status = clusterStatus({
       cluster,
-      record: watch.seen?.record,
-      hasQuorum: watch.hasQuorum,
+      record: first.record,
+      hasQuorum: first.hasQuorum,
       sickNote: this.#health.note,
       leaving: this.#parts.machines?.leaving,
       places: this.#parts.machines?.places,
       reports: [...peers.reports, this.#report()],
       servers: logs.servers,
-      map: this.#homes.map,
-      homes: this.#homes.all.map(({ parts }) => ({
-        name: parts.home,
-        key: parts.key,
-        record: parts.watch.seen?.record,
-      })),
+      map,
+      homes: views,
     });
     return { ...status, alarms: this.#times.stamp(status.alarms!, peers.wallMs()) };
   }
 
   stats(): Readonly<Record<string, number>> {
     const { counters, cluster, door } = this.#parts;
-    const { all, terms } = this.#homes;
+    const { views, terms } = this.#homes;
     const { arrivalsTimedOut, arrivalsRefused } = door.router.counters;
     const { problems, nodes, hasQuorum, sharesToMove = 0, zones = [] } = this.status();
     return {
@@ -107,7 +110,7 @@ export class Reporter {
       clusterProblems: problems.length,
       clusterCriticalZones: zones.filter(({ risks }) => risks.length > 0).length,
       clusterLagRecords: nodes.find(({ name }) => name === cluster.node)?.lagRecords ?? 0,
-      clusterCarried: all.reduce((sum, { parts }) => sum + parts.watch.carried, 0),
+      clusterCarried: views.reduce((sum, { carried }) => sum + carried, 0),
     };
   }
 
@@ -136,7 +139,9 @@ export class Reporter {
     const { certificates } = linkPort;
     this.#warnOfExpiry('certificateExpiry', 'node-certificate-expiring', certificates?.expiresAtMs);
     this.#warnOfExpiry('authorityExpiry', 'authority-expiring', certificates?.authorityExpiresAtMs);
-    this.#homeAlarms = (this.#homes.first.failover.term?.alarms ?? [])
+    const { first } = this.#homes;
+    this.#homeAlarms = first
+      .alarms()
       .filter(({ name }) => name !== 'cluster')
       .sort((a, b) => a.severity.localeCompare(b.severity))
       .slice(0, homeAlarmsMax)
@@ -151,8 +156,7 @@ export class Reporter {
     const report = this.#report();
     logs.announce(JSON.stringify(report));
     this.#health.judge(report);
-    const refusals = this.#homes.first.failover.term?.server?.broker.refusals;
-    this.#parts.door.failedHandshakes.collect([...peers.reports, report], refusals);
+    this.#parts.door.failedHandshakes.collect([...peers.reports, report], first.refusals);
   }
 
   #warnOfExpiry(
@@ -179,12 +183,11 @@ export class Reporter {
 
   #report(): NodeReport {
     const { cluster, peers, clock, door, alarms, settings } = this.#parts;
-    const { role, terms, holdings, first, all } = this.#homes;
-    const { folder } = first.parts;
+    const { role, terms, holdings, first, views } = this.#homes;
     const copies = holdings.homes.filter(({ state }) => state !== 'running');
     const problems = [
       ...alarms.all,
-      ...all.flatMap(({ parts }) => parts.alarms.all),
+      ...views.flatMap(home => home.problems),
       ...(this.#parts.machines?.problems ?? []),
       ...Array.from(new Set(door.front.faults.values()), error =>
         clusterProblem('node-file-unusable', { error }),
@@ -195,7 +198,6 @@ export class Reporter {
       instance: peers.instance,
       version: this.#version,
       dataFormatMax: NEWEST_FORMAT,
-      candidateSinceMs: first.failover.candidateSinceMs,
       holdings,
       health: this.#health.health,
       link: cluster.link,
@@ -206,8 +208,7 @@ export class Reporter {
       role,
       isServing: door.routes.isReady && !door.isStopping,
       canTakeOver: copies.length > 0 && copies.every(({ state }) => state === 'ready'),
-      position: (first.failover.term ?? folder).position,
-      copyUpdatedAtMs: folder.updatedAtMs,
+      ...first.copy,
       rooms: this.#rooms,
       leaders: [...new Set(terms.flatMap(term => term.replicas.leaders))],
       behind: [...new Set(terms.flatMap(term => term.replicas.behind))],

@@ -186,7 +186,7 @@ export class NodeThreads {
     const chosen = cluster.homes ?? machines?.chosenHomes;
     const homes = Math.max(map.homes.length, chosen ?? 1);
     const homesPerNode = chosen === undefined ? this.#options.homes : null;
-    return memoryParts(homes, first.parts.firstRecord()?.nodes.length ?? 0, homesPerNode);
+    return memoryParts(homes, first.record?.nodes.length ?? 0, homesPerNode);
   }
 
   get #source(): LoadedConfig {
@@ -242,7 +242,7 @@ export class NodeThreads {
       majorityOffsetMs: peers.isOutvoted ? peers.wallMs() - clock.monotonicMs() : null,
       machines: machines && fieldsOf(machines),
       homesPerServer: machines?.homesPerServer(map.homes.length) ?? map.homes.length,
-      firstRecord: first.parts.firstRecord(),
+      firstRecord: first.record,
       roomBytes: this.#parts.roomBytes(),
       runningHomes: terms.length,
       memoryParts: this.#memoryParts,
