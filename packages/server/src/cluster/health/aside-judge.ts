@@ -7,19 +7,7 @@ import type { NodeReport } from '../membership/peers.ts';
 import { asideObstacle, type ClusterFacts } from './aside-obstacle.ts';
 import { type Diagnosis, diagnose, type Sickness } from './diagnosis.ts';
 import { stopsLogServer } from './log-server-pause.ts';
-
-const secondsKept = 10;
-/** A sickness lasts if it was found in this many of the last ten seconds. */
-const lastingSeconds = 6;
-/** These causes are no passing noise, so they count sooner. */
-const soonerSeconds: Partial<Record<Sickness['cause'], number>> = { 'disk-full': 1, unsteady: 2 };
-/** After traffic has filled a machine's network, no machine is set aside for its links for this long. */
-const fullLineSeconds = 30;
-/** A machine returns once the others have needed it for this long. */
-const neededSecondsMax = 5;
-const probationSeconds = { first: 30, max: 1_800 };
-/** A relapse and an operator's overruling count for this long after the machine's return. */
-const memoryMs = 3_600_000;
+import { judging, link } from './thresholds.ts';
 
 /** The fields of the first home's record that say who is set aside, and who was. */
 export type AsideFields = Pick<HomeRecord, 'aside' | 'returns'>;
@@ -82,12 +70,12 @@ export class AsideJudge {
       ({ node }) => record.nodes.includes(node) && reports.every(one => one.node !== node),
     );
     this.#lastReports = new Map([...silent, ...reports].map(one => [one.node, one]));
-    const patients = reports.flatMap(({ node, role, health }) =>
+    const samples = reports.flatMap(({ node, role, health }) =>
       health === undefined || role === 'starting' ? [] : { ...health, node },
     );
     const absent = silent.map(({ node }) => node);
     return diagnose({
-      patients,
+      samples,
       absent,
       neededBytes,
       aside: record.aside?.node,
@@ -101,22 +89,24 @@ export class AsideJudge {
   ): string | null {
     const inService = sickness === null ? symptoms.filter(({ node }) => node !== aside?.node) : [];
     this.#sharedSeconds = inService.length > 0 ? this.#sharedSeconds + 1 : 0;
-    if (this.#sharedSeconds < lastingSeconds) return null;
+    if (this.#sharedSeconds < judging.lastingSeconds) return null;
     const list = inService.map(({ node, description }) => `${node} (${description})`).sort();
     return `these nodes stay in service because other machines are not clearly better: ${list.join(', ')}`;
   }
 
-  #wasLineFull({ withFullLine: node }: Diagnosis): boolean {
+  #wasLineFull({ saturatedNode: node }: Diagnosis): boolean {
     if (node === undefined) this.#fullLine.secondsLeft -= 1;
-    else this.#fullLine = { node, secondsLeft: fullLineSeconds };
+    else this.#fullLine = { node, secondsLeft: link.saturatedSeconds };
     return this.#fullLine.secondsLeft > 0;
   }
 
   #lasting(sickness: Sickness | null): Sickness | null {
-    this.#found = [...this.#found, sickness?.node].slice(-secondsKept);
+    this.#found = [...this.#found, sickness?.node].slice(-judging.windowSeconds);
     if (sickness === null) return null;
     const seconds = this.#found.filter(node => node === sickness.node).length;
-    return seconds >= (soonerSeconds[sickness.cause] ?? lastingSeconds) ? sickness : null;
+    return seconds >= (judging.soonerSeconds[sickness.cause] ?? judging.lastingSeconds)
+      ? sickness
+      : null;
   }
 
   #isOver(aside: NodeAside, diagnosis: Diagnosis, facts: JudgeFacts): boolean {
@@ -135,7 +125,7 @@ export class AsideJudge {
     seconds.needed = isNeeded ? seconds.needed + 1 : 0;
     if (isWell)
       this.note ??= `node ${node} has been well for ${seconds.well} of ${aside.probationSeconds} s`;
-    return seconds.well >= aside.probationSeconds || seconds.needed >= neededSecondsMax;
+    return seconds.well >= aside.probationSeconds || seconds.needed >= judging.neededSeconds;
   }
 }
 
@@ -148,7 +138,7 @@ export function withReturn(
   const kept = returns.filter(one => one.untilMs > wallMs && one.node !== aside?.node);
   if (aside !== undefined) {
     const { node, probationSeconds: seconds } = aside;
-    kept.push({ node, probationSeconds: seconds, isOverruled, untilMs: wallMs + memoryMs });
+    kept.push({ node, probationSeconds: seconds, isOverruled, untilMs: wallMs + judging.memoryMs });
   }
   return { aside: undefined, returns: kept.length > 0 ? kept : undefined };
 }
@@ -160,7 +150,7 @@ function asideFor(
 ): NodeAside {
   const [own, other] = [reports.get(node), reports.get(peer)];
   const before = lastReturn(node, facts)?.probationSeconds;
-  const { first, max } = probationSeconds;
+  const { probationSeconds: first, probationSecondsMax: max } = judging;
   return {
     node,
     instance: own!.instance,

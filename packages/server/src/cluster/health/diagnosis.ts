@@ -1,17 +1,9 @@
 /** Finds in the nodes' reports the one machine that is sick while all others are well. */
 import type { NodeHealth } from '../membership/node-health.ts';
-import { roomMargin } from './disk-room.ts';
-import { idleCpuMs } from './pace-meter.ts';
+import { cpu, disk, link, room } from './thresholds.ts';
 
-const slowSyncMs = 200;
-const hungSyncMs = 5_000;
-/** A slow disk stands out if it takes this many times as long as each other machine's. */
-const slowFactor = 4;
-/** Less traffic than this in a second fills no line on which a cluster can work. */
-const fullLineBytesMin = 250_000;
-
-/** A node that is running and has joined. */
-export interface Patient extends NodeHealth {
+/** The measurements of a node that is running and has joined. */
+export interface NodeSample extends NodeHealth {
   readonly node: string;
 }
 
@@ -32,11 +24,11 @@ export interface Diagnosis {
   /** The nodes at the ends of bad links. */
   readonly badlyLinked: readonly string[];
   /** A node whose traffic makes most of its links late. */
-  readonly withFullLine: string | undefined;
+  readonly saturatedNode: string | undefined;
 }
 
 export interface DiagnosisFacts {
-  readonly patients: readonly Patient[];
+  readonly samples: readonly NodeSample[];
   /** The nodes that have been heard before, and are silent now. */
   readonly absent: readonly string[];
   /** The room that the homes need on a machine. */
@@ -49,31 +41,34 @@ export interface DiagnosisFacts {
 
 interface Symptom extends Sickness {
   /** Whether another machine is clearly better in this respect. */
-  isBetter(other: Patient): boolean;
+  isBetter(other: NodeSample): boolean;
 }
 
 export function diagnose(facts: DiagnosisFacts): Diagnosis {
-  const { patients, absent } = facts;
+  const { samples, absent } = facts;
   const symptoms = [
-    ...patients.flatMap(one => symptomOf(one, facts) ?? []),
-    ...absent.flatMap(node => unsteadiness(node, patients) ?? []),
+    ...samples.flatMap(one => symptomOf(one, facts) ?? []),
+    ...absent.flatMap(node => unsteadiness(node, samples) ?? []),
   ];
-  const links = badLinks(patients);
+  const links = badLinks(samples);
   const found = {
     symptoms,
     badlyLinked: [...new Set(links.flat())],
-    withFullLine: withFullLine(patients),
+    saturatedNode: saturatedNode(samples),
   };
   if (symptoms.length === 0) return { ...found, sickness: linkSickness(links, facts) };
   const [{ isBetter, ...sickness }] = symptoms;
   const standsOut =
     symptoms.length === 1 &&
-    links.every(link => link.includes(sickness.node)) &&
-    patients.every(one => one.node === sickness.node || isBetter(one));
+    links.every(pair => pair.includes(sickness.node)) &&
+    samples.every(one => one.node === sickness.node || isBetter(one));
   return { ...found, sickness: standsOut ? sickness : null };
 }
 
-function symptomOf(own: Patient, { patients, neededBytes, aside }: DiagnosisFacts): Symptom | null {
+function symptomOf(
+  own: NodeSample,
+  { samples, neededBytes, aside }: DiagnosisFacts,
+): Symptom | null {
   const { node, diskError, pace, hungThread } = own;
   const [syncMs = 0] = own.syncsMs;
   const symptom = (
@@ -81,28 +76,32 @@ function symptomOf(own: Patient, { patients, neededBytes, aside }: DiagnosisFact
     description: string,
     isBetter: Symptom['isBetter'] = () => true,
   ): Symptom => ({ node, cause, description, isBetter });
-  if (roomOf(own) < neededBytes * (node === aside ? roomMargin : 1))
-    return symptom('disk-full', 'its disk is almost full', one => roomOf(one) >= 2 * neededBytes);
+  if (roomOf(own) < neededBytes * (node === aside ? room.margin : 1))
+    return symptom(
+      'disk-full',
+      'its disk is almost full',
+      one => roomOf(one) >= room.othersFactor * neededBytes,
+    );
   if (diskError !== undefined) return symptom('disk-failed', `its disk fails with ${diskError}`);
   // A late node cannot time its disk, but it can tell that a call hangs.
-  if (syncMs >= (pace.isLate ? hungSyncMs : slowSyncMs)) {
-    const isFaster = ({ syncsMs }: Patient): boolean =>
-      slowFactor * syncsMs[syncsMs.length >> 1] <= syncMs;
-    return syncMs < hungSyncMs
+  if (syncMs >= (pace.isLate ? disk.hungSyncMs : disk.slowSyncMs)) {
+    const isFaster = ({ syncsMs }: NodeSample): boolean =>
+      disk.slowFactor * syncsMs[syncsMs.length >> 1] <= syncMs;
+    return syncMs < disk.hungSyncMs
       ? symptom('disk-slow', `its disk takes ${syncMs} ms for a sync`, isFaster)
       : symptom('disk-failed', 'its disk does not answer', isFaster);
   }
-  const others = patients.filter(one => one !== own);
+  const others = samples.filter(one => one !== own);
   const unsteady = unsteadiness(node, others);
   if (unsteady !== null || !arePunctual(others)) return unsteady;
   if (hungThread !== undefined)
     return symptom('starved', `its thread ${hungThread} does not answer`);
   // The busiest node is late because of its load, which would only move on with its homes.
-  const isStarved = pace.isLate && pace.cpuMs <= Math.max(idleCpuMs, ...others.map(cpuOf));
+  const isStarved = pace.isLate && pace.cpuMs <= Math.max(cpu.idleMs, ...others.map(cpuOf));
   return isStarved ? symptom('starved', 'it gets too little CPU time') : null;
 }
 
-function unsteadiness(node: string, others: readonly Patient[]): Symptom | null {
+function unsteadiness(node: string, others: readonly NodeSample[]): Symptom | null {
   const isAgreed = others.length > 1 && others.every(({ unsteady }) => unsteady.includes(node));
   if (!isAgreed || !arePunctual(others)) return null;
   return {
@@ -114,22 +113,22 @@ function unsteadiness(node: string, others: readonly Patient[]): Symptom | null 
 }
 
 /** Under a load that delays the other machines too, the lateness or silence of one says nothing. */
-function arePunctual(others: readonly Patient[]): boolean {
+function arePunctual(others: readonly NodeSample[]): boolean {
   return others.every(({ pace }) => pace.isPunctual);
 }
 
-function cpuOf({ pace }: Patient): number {
+function cpuOf({ pace }: NodeSample): number {
   return pace.cpuMs;
 }
 
-function roomOf({ roomBytes }: Patient): number {
+function roomOf({ roomBytes }: NodeSample): number {
   return roomBytes ?? Number.POSITIVE_INFINITY;
 }
 
 /** Each pair has the node that complains, and then the node that it complains of. */
-function badLinks(patients: readonly Patient[]): [string, string][] {
-  const named = (name: string): Patient | undefined => patients.find(({ node }) => node === name);
-  return patients.flatMap(({ node, unlinked, lagging, pace }) => {
+function badLinks(samples: readonly NodeSample[]): [string, string][] {
+  const named = (name: string): NodeSample | undefined => samples.find(({ node }) => node === name);
+  return samples.flatMap(({ node, unlinked, lagging, pace }) => {
     // A bad network delays both sides. If only one side lags, its peer's log server is slow.
     const mutual = lagging.filter(peer => named(peer)?.lagging.includes(node));
     // An overloaded node may be too slow to open a link in time.
@@ -139,25 +138,25 @@ function badLinks(patients: readonly Patient[]): [string, string][] {
 }
 
 /** Finds a node that answers late although it carries much traffic. A faulty network carries little. */
-function withFullLine(patients: readonly Patient[]): string | undefined {
-  const mostBytes = Math.max(...patients.map(({ trafficBytes = 0 }) => trafficBytes));
-  return patients.find(
+function saturatedNode(samples: readonly NodeSample[]): string | undefined {
+  const mostBytes = Math.max(...samples.map(({ trafficBytes = 0 }) => trafficBytes));
+  return samples.find(
     ({ lagging, trafficBytes = 0 }) =>
-      lagging.length > patients.length / 2 &&
-      trafficBytes >= Math.max(fullLineBytesMin, mostBytes / 2),
+      lagging.length > samples.length / 2 &&
+      trafficBytes >= Math.max(link.saturatedBytesMin, mostBytes / 2),
   )?.node;
 }
 
 function linkSickness(
   links: readonly [string, string][],
-  { patients, aside, first }: DiagnosisFacts,
+  { samples, aside, first }: DiagnosisFacts,
 ): Sickness | null {
-  const ends = links[0]?.filter(end => links.every(link => link.includes(end))) ?? [];
+  const ends = links[0]?.filter(end => links.every(pair => pair.includes(end))) ?? [];
   if (ends.length === 0) return null;
   if (ends.length === 1)
     return { node: ends[0], cause: 'link', description: 'its links to other nodes fail' };
   // Either end of a single link would do. The first home stays, unless no other node reaches it.
-  const fallback = patients.length === 2 ? ends[1] : ends.toSorted().findLast(end => end !== first);
+  const fallback = samples.length === 2 ? ends[1] : ends.toSorted().findLast(end => end !== first);
   const node = ends.find(end => end === aside) ?? fallback!;
   const peer = ends.find(end => end !== node);
   return { node, peer, cause: 'link', description: `its link to node ${peer} fails` };

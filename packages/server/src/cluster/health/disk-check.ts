@@ -3,12 +3,12 @@ import { rm, statfs } from 'node:fs/promises';
 import { join } from 'node:path';
 import { type Clock, diskSpace, sleep } from '@godwit/runtime';
 import { type DiskFile, NodeDisk } from '@godwit/storage-local';
+import { disk as thresholds } from './thresholds.ts';
 
-const checkMs = 2_000;
+const { checkMs, syncsKept, hungSyncMs } = thresholds;
 const stepMs = 1_000;
-const syncsKept = 3;
 /** The count of a hung call's time ends here, so that it leaves no timer. */
-const waitedMsMax = 15_000;
+const waitedMsMax = 3 * hungSyncMs;
 const fileName = 'disk-check';
 const block = Buffer.alloc(4096, 1);
 

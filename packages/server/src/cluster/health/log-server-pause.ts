@@ -1,16 +1,12 @@
 /** Decides whether the log server of a machine that is set aside stays off. */
+import { pauseSeconds } from './thresholds.ts';
 
 /** The signs that the others need the log server, each with the seconds for which it may be harmless. */
 const signs: readonly (readonly [(facts: PauseFacts) => boolean, number])[] = [
-  // After an absence, a node needs some seconds to reach all log servers again.
-  [facts => !facts.areHomesWriting && !facts.haveOthersQuorum, 5],
-  // The homes may be silent for an election and a takeover.
-  [facts => !facts.areHomesWriting, 15],
-  // A home stores its record but cannot recover, if only the log of some files lacks a quorum.
-  [facts => !facts.areHomesServing, 60],
+  [facts => !facts.areHomesWriting && !facts.haveOthersQuorum, pauseSeconds.withoutQuorum],
+  [facts => !facts.areHomesWriting, pauseSeconds.withoutWrites],
+  [facts => !facts.areHomesServing, pauseSeconds.withoutService],
 ];
-/** Without a stored decision, the log server stays off this long after the reports last called for one. */
-const earlySecondsMax = 30;
 
 export interface PauseFacts {
   /** This node is set aside for a cause that stops its log server. */
@@ -46,7 +42,7 @@ export class LogServerPause {
   /** Call it once a second. @returns whether the log server should be off */
   update(facts: PauseFacts): boolean {
     const { isExpected, isConnected } = facts;
-    const left = isExpected ? earlySecondsMax : this.#earlySecondsLeft - 1;
+    const left = isExpected ? pauseSeconds.withoutDecision : this.#earlySecondsLeft - 1;
     this.#earlySecondsLeft = facts.isHarmful ? 0 : left;
     const isHarmful = facts.isHarmful || left > 0;
     this.#seconds = signs.map(([shows], at) =>

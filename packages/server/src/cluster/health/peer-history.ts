@@ -1,13 +1,9 @@
 /** What one node has seen of the others lately: late answers of their log servers, and absences. */
 import type { ServerState } from '@godwit/storage-local/replicated';
 import type { NodeReport } from '../membership/peers.ts';
+import { absence, link } from './thresholds.ts';
 
-/** A link lags if four of its last twenty pings were late, and one of the last four. */
-const pings = { kept: 20, lateMin: 4, recent: 4 };
-/** A node is unsteady if it falls silent again within this many seconds of a return. */
-const returnSeconds = 120;
-/** An unsteady node counts as such while it is silent, and for this many seconds after its return. */
-const unsteadySeconds = 15;
+const { returnSeconds, unsteadySeconds } = absence;
 const never = Number.NEGATIVE_INFINITY;
 
 interface Peer {
@@ -32,12 +28,12 @@ export class PeerHistory {
 
   /** The nodes whose log servers answer late much more often than the one on this machine. */
   get lagging(): string[] {
-    const lateMin = pings.lateMin + 2 * lateCount(this.#ownPings);
+    const lateMin = link.latePingsMin + 2 * lateCount(this.#ownPings);
     return this.#namesOf(
       ({ heardAt, pings: results }) =>
         heardAt === this.#second &&
         lateCount(results) >= lateMin &&
-        results.includes(true, -pings.recent),
+        results.includes(true, -link.recentPings),
     );
   }
 
@@ -62,7 +58,7 @@ export class PeerHistory {
     const withPing = (earlier: readonly boolean[], name: string | undefined): boolean[] => {
       const server = servers.find(one => one.name === name);
       const isLate = server !== undefined && (server.error !== null || server.isLate === true);
-      return [...earlier, isLate].slice(-pings.kept);
+      return [...earlier, isLate].slice(-link.pingsKept);
     };
     this.#second += 1;
     const now = this.#second;

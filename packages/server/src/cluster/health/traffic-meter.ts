@@ -1,7 +1,6 @@
 /** Measures how much this machine sends and receives, which tells a full line from a faulty one. */
 import { readFileSync } from 'node:fs';
-
-const secondsKept = 5;
+import { link } from './thresholds.ts';
 
 /** Adds up the bytes received and sent in Linux's table of network interfaces, without loopback. */
 export function trafficIn(table: string): number {
@@ -35,7 +34,7 @@ export class TrafficMeter {
    * @returns the bytes in each of the last seconds on average; undefined until there are two readings
    */
   measure(isWanted: boolean): number | undefined {
-    this.#totals = isWanted ? [...this.#totals.slice(-secondsKept), this.#readBytes()] : [];
+    this.#totals = isWanted ? [...this.#totals.slice(-link.trafficSeconds), this.#readBytes()] : [];
     const seconds = this.#totals.length - 1;
     return seconds > 0
       ? Math.round((this.#totals[seconds] - this.#totals[0]) / seconds)

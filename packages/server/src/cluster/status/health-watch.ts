@@ -8,8 +8,8 @@ import { AsideJudge, type JudgeFacts } from '../health/aside-judge.ts';
 import { hasQuorumWithout } from '../health/aside-obstacle.ts';
 import { type CheckedDisk, DiskCheck, diskOf } from '../health/disk-check.ts';
 import { isAlmostFull, neededRoom } from '../health/disk-room.ts';
+import { EventLoopLagMeter } from '../health/event-loop-lag-meter.ts';
 import { LogServerPause, stopsLogServer } from '../health/log-server-pause.ts';
-import { PaceMeter } from '../health/pace-meter.ts';
 import { PeerHistory } from '../health/peer-history.ts';
 import { TrafficMeter } from '../health/traffic-meter.ts';
 import type { NodeContext } from '../membership/node-context.ts';
@@ -52,7 +52,7 @@ export class HealthWatch {
   /** The bytes that the log server of this machine may store. */
   serverBytesMax: number = Number.POSITIVE_INFINITY;
   readonly disk: DiskCheck;
-  readonly meter: PaceMeter;
+  readonly meter: EventLoopLagMeter;
   readonly #parts: WatchedNode;
   readonly #homes: WatchedHomes;
   readonly #traffic: TrafficMeter;
@@ -66,7 +66,7 @@ export class HealthWatch {
     this.#parts = parts;
     this.#homes = homes;
     this.disk = new DiskCheck(sensors?.disk ?? diskOf(parts.dataDir), parts.clock);
-    this.meter = new PaceMeter(parts.clock, sensors?.readCpuMs);
+    this.meter = new EventLoopLagMeter(parts.clock, sensors?.readCpuMs);
     this.#traffic = new TrafficMeter(sensors?.readTrafficBytes);
   }
 

@@ -7,7 +7,7 @@ import { type DoorOwner, type DoorPort, DoorThread } from '../../threads/door-th
 import { openPipe } from '../../threads/pipe.ts';
 import { NodeDispatcher } from '../door/node-dispatcher.ts';
 import { Routes } from '../door/routes.ts';
-import { PaceMeter } from '../health/pace-meter.ts';
+import { EventLoopLagMeter } from '../health/event-loop-lag-meter.ts';
 import type { ThreadPace } from '../membership/node-health.ts';
 import { type Directory, HomeLinks, type PipeTo } from './home-links.ts';
 import { passLink } from './pass-link.ts';
@@ -46,7 +46,7 @@ export class NodeDoor extends DoorThread<DoorOwner & DoorNode> {
   }
 
   async keepReporting(): Promise<void> {
-    const meter = new PaceMeter(clock);
+    const meter = new EventLoopLagMeter(clock);
     for (;;) {
       this.main.tell('setState', this.#links.carried, meter.pace);
       await meter.sleep(reportMs);

@@ -11,7 +11,7 @@ import { ServerMetrics } from '../../listeners/server-metrics.ts';
 import { isPreloaded } from '../../preloads.ts';
 import { newPipe } from '../../threads/pipe.ts';
 import { HomeSlot } from '../failover/home-slot.ts';
-import { PaceMeter } from '../health/pace-meter.ts';
+import { EventLoopLagMeter } from '../health/event-loop-lag-meter.ts';
 import type { CutRequest } from '../membership/append-gate.ts';
 import { NodeCounters } from '../membership/node-context.ts';
 import { emptyDirectory } from './home-links.ts';
@@ -34,7 +34,7 @@ export class SlotWorker {
   readonly #stopping = new AbortController();
   readonly #node: ThreadNode;
   readonly #slot: HomeSlot;
-  readonly #meter = new PaceMeter(clock);
+  readonly #meter = new EventLoopLagMeter(clock);
   #reported: Partial<SlotState> = {};
   /** The values of the counters that the main thread knows already. */
   #counted = { ...new ServerMetrics(), ...new NodeCounters() };

@@ -2,7 +2,7 @@ import { deepEqual } from 'node:assert/strict';
 import { test } from 'node:test';
 import { VirtualClock } from '@godwit/testkit';
 import { MachineCondition } from '../../testing/machine-condition.ts';
-import { PaceMeter } from './pace-meter.ts';
+import { EventLoopLagMeter } from './event-loop-lag-meter.ts';
 
 for (const [title, lagsMs, cpuMs, flags] of [
   ['a short burst', [200, 200, 200, 200], 500, ['isPunctual']],
@@ -15,7 +15,7 @@ for (const [title, lagsMs, cpuMs, flags] of [
   test(`the pace after ${title}`, async () => {
     const clock = new VirtualClock();
     const machine = new MachineCondition(clock);
-    const meter = new PaceMeter(machine.clock, () => (clock.monotonicMs() * cpuMs) / 1000);
+    const meter = new EventLoopLagMeter(machine.clock, () => (clock.monotonicMs() * cpuMs) / 1000);
     for (const lagMs of lagsMs) {
       machine.timerLagMs = lagMs;
       await Promise.all([
@@ -33,7 +33,7 @@ for (const [title, lagsMs, cpuMs, flags] of [
 test('CPU time from more than ten seconds ago does not count', async () => {
   const clock = new VirtualClock();
   let usedMs = 0;
-  const meter = new PaceMeter(clock, () => usedMs);
+  const meter = new EventLoopLagMeter(clock, () => usedMs);
   usedMs = 900;
   for (let second = 0; second < 11; second += 1)
     await Promise.all([meter.sleep(1000, new AbortController().signal), clock.advance(1000)]);
@@ -43,7 +43,7 @@ test('CPU time from more than ten seconds ago does not count', async () => {
 test('a loop with short pauses is found late after some seconds, and not after five pauses', async () => {
   const clock = new VirtualClock();
   const machine = Object.assign(new MachineCondition(clock), { timerLagMs: 400 });
-  const meter = new PaceMeter(machine.clock, () => 0);
+  const meter = new EventLoopLagMeter(machine.clock, () => 0);
   let passedMs = 0;
   for (; !meter.pace.isLate && passedMs < 60_000; passedMs += 500)
     await Promise.all([meter.sleep(100), clock.advance(500)]);

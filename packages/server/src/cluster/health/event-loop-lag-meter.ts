@@ -1,14 +1,10 @@
 /** Measures how late a thread's timers fire, and whether the thread's own work is the cause. */
 import { type Clock, sleep } from '@godwit/runtime';
 import type { ThreadPace } from '../membership/node-health.ts';
+import { cpu } from './thresholds.ts';
 
-const samplesKept = 10;
+const { samplesKept, lateMs, punctualMs, idleMs } = cpu;
 const sampleMs = 900;
-/** A thread is late if half of its timers are this late, or three of ten are ten times as late. */
-const lateMs = 150;
-const punctualMs = 25;
-/** A thread that uses less CPU time than this in a second is not busy. */
-export const idleCpuMs = 10;
 
 interface Sample {
   readonly lateMs: number;
@@ -22,7 +18,7 @@ function threadCpuMs(): number {
   return (user + system) / 1000;
 }
 
-export class PaceMeter {
+export class EventLoopLagMeter {
   pace: ThreadPace = { isLate: false, isPunctual: true, wasBusy: false, cpuMs: 0 };
   readonly #clock: Clock;
   readonly #readCpuMs: () => number;
@@ -59,7 +55,7 @@ function paceOf(samples: readonly Sample[]): ThreadPace {
   return {
     isLate: isOften(lateMs),
     isPunctual: !isOften(punctualMs),
-    wasBusy: laterThan(10 * lateMs).some(one => cpuPerSecond([one]) >= idleCpuMs),
+    wasBusy: laterThan(10 * lateMs).some(one => cpuPerSecond([one]) >= idleMs),
     cpuMs: cpuPerSecond(samples),
   };
 }
