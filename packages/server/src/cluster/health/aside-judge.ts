@@ -1,6 +1,16 @@
 /**
- * Decides when a machine is set aside, and when it returns. Every node follows the reports, so that
- * a takeover loses no time. Only a decision that the first home has put into its record counts.
+ * Takes one faulty machine out of service (outlier ejection).
+ *
+ *     in service ⇄ suspected → set aside ⇄ on probation → in service
+ *
+ * A machine is suspected while `diagnose` blames it, and is set aside when that lasts. It is on
+ * probation while it has no symptom. It skips the probation if it restarts or the others need it.
+ *
+ * - Every node judges the reports each second, so a takeover loses no time. Only a decision that
+ *   home 0 has stored in its record counts.
+ * - At most one machine is out, and never one that the quorum or a home needs (`asideObstacle`).
+ *
+ * See docs/internals/cluster-decisions.md and docs/adr/0058-sick-machines.md.
  */
 import type { HomeRecord, NodeAside } from '@godwit/storage-local/replicated';
 import type { NodeReport } from '../membership/peers.ts';
@@ -20,13 +30,23 @@ export interface JudgeFacts extends ClusterFacts {
   readonly wallMs: number;
 }
 
+/** The state of the machine that the record names as set aside. */
+interface Exclusion {
+  readonly node: string;
+  readonly state: 'setAside' | 'onProbation';
+  /** For how long the machine has been in this state. */
+  readonly seconds: number;
+  /** For how long the other machines have needed this machine. */
+  readonly neededSeconds: number;
+}
+
 export class AsideJudge {
   /** Says why a sick machine is not set aside, or how far a probation is; null if neither applies. */
   note: string | null = null;
-  /** The node that was found sick in each of the last seconds. */
-  #found: readonly (string | undefined)[] = [];
-  /** For how long the node that is set aside has been well, and has been needed. */
-  #seconds = { node: '', well: 0, needed: 0 };
+  /** The node that was suspected in each of the last seconds. */
+  #suspects: readonly (string | undefined)[] = [];
+  /** Null while all machines are in service. */
+  #exclusion: Exclusion | null = null;
   /** For how long there have been symptoms for which no single machine is to blame. */
   #sharedSeconds = 0;
   /** The node whose line was full last, and for how long bad links still do not count. */
@@ -36,33 +56,53 @@ export class AsideJudge {
 
   /** Call it once a second. @returns the changes that the record needs, or null */
   judge(facts: JudgeFacts): AsideFields | null {
-    const { record, wallMs } = facts;
-    const { aside, returns = [] } = record;
+    const { aside } = facts.record;
+    if (this.#exclusion?.node !== aside?.node) this.#exclusion = null;
     const diagnosis = this.#diagnose(facts);
-    const isExcused = this.#wasLineFull(diagnosis) && diagnosis.sickness?.cause === 'link';
-    const sickness = this.#lasting(isExcused ? null : diagnosis.sickness);
-    if (this.#seconds.node !== aside?.node)
-      this.#seconds = { node: aside?.node ?? '', well: 0, needed: 0 };
     this.note = this.#noteOnSharedFault(diagnosis, aside);
-    if (this.#fullLine.secondsLeft > 0)
-      this.note ??= `the network of node ${this.#fullLine.node} seems too slow for its traffic`;
-    // A cause that stops the machine's log server replaces a milder one that was found earlier.
-    if (
-      aside &&
-      sickness?.node === aside.node &&
-      stopsLogServer(sickness) &&
-      !stopsLogServer(aside)
-    )
-      return { aside: { ...aside, ...sickness, peerServer: undefined } };
-    if (sickness !== null && sickness.node !== aside?.node) {
-      const next = asideFor(sickness, this.#lastReports, facts);
-      const obstacle = obstacleTo(next, diagnosis, facts);
-      if (obstacle === null) return { ...withReturn(record, wallMs), aside: next };
-      this.note = `node ${next.node} stays in service although ${next.description}, because ${obstacle}`;
+    const lasting = this.#suspect(this.#unlessSaturated(diagnosis));
+    const decision = lasting && this.#setAside(lasting, diagnosis, facts);
+    return decision ?? (aside ? this.#bringBack(aside, diagnosis, facts) : forgetReturns(facts));
+  }
+
+  /** In service ⇄ suspected. @returns the sickness once it has lasted */
+  #suspect(sickness: Sickness | null): Sickness | null {
+    this.#suspects = [...this.#suspects, sickness?.node].slice(-judging.windowSeconds);
+    if (sickness === null) return null;
+    const seconds = this.#suspects.filter(node => node === sickness.node).length;
+    const secondsMin = judging.soonerSeconds[sickness.cause] ?? judging.lastingSeconds;
+    return seconds >= secondsMin ? sickness : null;
+  }
+
+  /** Suspected → set aside. Any other machine that was set aside returns in the same step. */
+  #setAside(sickness: Sickness, diagnosis: Diagnosis, facts: JudgeFacts): AsideFields | null {
+    const { aside } = facts.record;
+    if (sickness.node === aside?.node) {
+      // A cause that stops the machine's log server replaces a milder one that was found earlier.
+      const isWorse = stopsLogServer(sickness) && !stopsLogServer(aside);
+      return isWorse ? { aside: { ...aside, ...sickness, peerServer: undefined } } : null;
     }
-    if (aside !== undefined)
-      return this.#isOver(aside, diagnosis, facts) ? withReturn(record, wallMs) : null;
-    return returns.some(one => one.untilMs <= wallMs) ? withReturn(record, wallMs) : null;
+    const next = asideFor(sickness, this.#lastReports, facts);
+    const obstacle = obstacleTo(next, diagnosis, facts);
+    if (obstacle === null) return { ...withReturn(facts.record, facts.wallMs), aside: next };
+    this.note = `node ${next.node} stays in service although ${next.description}, because ${obstacle}`;
+    return null;
+  }
+
+  /** Set aside ⇄ on probation → in service. */
+  #bringBack(aside: NodeAside, diagnosis: Diagnosis, facts: JudgeFacts): AsideFields | null {
+    const { node, probationSeconds } = aside;
+    if (isObsolete(aside, facts)) return withReturn(facts.record, facts.wallMs);
+    const before = this.#exclusion;
+    const state = isWell(aside, diagnosis, facts) ? 'onProbation' : 'setAside';
+    const seconds = state === before?.state ? before.seconds + 1 : 1;
+    const neededSeconds = isNeeded(aside, diagnosis, facts) ? (before?.neededSeconds ?? 0) + 1 : 0;
+    this.#exclusion = { node, state, seconds, neededSeconds };
+    if (state === 'onProbation')
+      this.note ??= `node ${node} has been well for ${seconds} of ${probationSeconds} s`;
+    const hasPassed = state === 'onProbation' && seconds >= probationSeconds;
+    const isOver = hasPassed || neededSeconds >= judging.neededSeconds;
+    return isOver ? withReturn(facts.record, facts.wallMs) : null;
   }
 
   #diagnose({ record, reports, neededBytes }: JudgeFacts): Diagnosis {
@@ -94,39 +134,36 @@ export class AsideJudge {
     return `these nodes stay in service because other machines are not clearly better: ${list.join(', ')}`;
   }
 
-  #wasLineFull({ saturatedNode: node }: Diagnosis): boolean {
+  /** Returns the diagnosed sickness, unless it is a bad link and a line has lately been full. */
+  #unlessSaturated({ sickness, saturatedNode: node }: Diagnosis): Sickness | null {
     if (node === undefined) this.#fullLine.secondsLeft -= 1;
     else this.#fullLine = { node, secondsLeft: link.saturatedSeconds };
-    return this.#fullLine.secondsLeft > 0;
+    if (this.#fullLine.secondsLeft <= 0) return sickness;
+    this.note ??= `the network of node ${this.#fullLine.node} seems too slow for its traffic`;
+    return sickness?.cause === 'link' ? null : sickness;
   }
+}
 
-  #lasting(sickness: Sickness | null): Sickness | null {
-    this.#found = [...this.#found, sickness?.node].slice(-judging.windowSeconds);
-    if (sickness === null) return null;
-    const seconds = this.#found.filter(node => node === sickness.node).length;
-    return seconds >= (judging.soonerSeconds[sickness.cause] ?? judging.lastingSeconds)
-      ? sickness
-      : null;
-  }
+/** Whether the node that is set aside has restarted, or has left the cluster. */
+function isObsolete({ node, instance }: NodeAside, { reports, record }: JudgeFacts): boolean {
+  const hasRestarted = reports.some(one => one.node === node && one.instance !== instance);
+  return hasRestarted || !record.nodes.includes(node);
+}
 
-  #isOver(aside: NodeAside, diagnosis: Diagnosis, facts: JudgeFacts): boolean {
-    const { node, instance, server } = aside;
-    const report = facts.reports.find(one => one.node === node);
-    const hasRestarted = report !== undefined && report.instance !== instance;
-    if (hasRestarted || !facts.record.nodes.includes(node)) return true;
-    const health = report?.health;
-    const isRunning = health !== undefined && (!health.isServerDown || stopsLogServer(aside));
-    const isWell = isRunning && !hasSymptom(node, diagnosis);
-    const isNeeded =
-      asideObstacle(node, server, facts) !== null ||
-      facts.reports.every(one => one.node === node || isUnwell(one.node, diagnosis));
-    const seconds = this.#seconds;
-    seconds.well = isWell ? seconds.well + 1 : 0;
-    seconds.needed = isNeeded ? seconds.needed + 1 : 0;
-    if (isWell)
-      this.note ??= `node ${node} has been well for ${seconds.well} of ${aside.probationSeconds} s`;
-    return seconds.well >= aside.probationSeconds || seconds.needed >= judging.neededSeconds;
-  }
+function isWell(aside: NodeAside, diagnosis: Diagnosis, { reports }: JudgeFacts): boolean {
+  const health = reports.find(({ node }) => node === aside.node)?.health;
+  const isRunning = health !== undefined && (!health.isServerDown || stopsLogServer(aside));
+  return isRunning && !hasSymptom(aside.node, diagnosis);
+}
+
+function isNeeded({ node, server }: NodeAside, diagnosis: Diagnosis, facts: JudgeFacts): boolean {
+  const areAllSick = facts.reports.every(one => one.node === node || isUnwell(one.node, diagnosis));
+  return areAllSick || asideObstacle(node, server, facts) !== null;
+}
+
+/** Removes the returns that no longer count from the record. */
+function forgetReturns({ record, wallMs }: JudgeFacts): AsideFields | null {
+  return record.returns?.some(one => one.untilMs <= wallMs) ? withReturn(record, wallMs) : null;
 }
 
 /** Returns the fields after the return of the node that is set aside, if one is. */
