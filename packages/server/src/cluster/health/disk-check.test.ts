@@ -58,6 +58,22 @@ test('the check tells a slow, failing or hung disk from a busy process', async (
   deepEqual([check.space, state.openFiles], [undefined, 0]);
 });
 
+for (const hung of ['space', 'open', 'write', 'size', 'datasync']) {
+  test(`a disk whose first call of ${hung} hangs has a symptom`, async () => {
+    const clock = new VirtualClock();
+    const call = (name: string) => () => new Promise(done => name === hung || done(disk));
+    const disk: object = Object.fromEntries(
+      ['space', 'open', 'write', 'size', 'datasync'].map(name => [name, call(name)]),
+    );
+    const check = new DiskCheck(disk as never, clock);
+    void check.run(new AbortController().signal);
+    await clock.advance(2_000);
+    deepEqual(check.syncsMs, []);
+    await clock.advance(3_000);
+    deepEqual(check.syncsMs, [5_000]);
+  });
+}
+
 test('a machine warns well before the homes lack room, but not of a disk that is half empty', () => {
   for (const [totalGb, freeGb, roomGb, isLow] of [
     [20, 4.9, 9, true],

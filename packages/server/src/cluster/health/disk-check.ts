@@ -54,9 +54,10 @@ export class DiskCheck {
     this.#clock = clock;
   }
 
-  /** The times of the last syncs, shortest first. While a call hangs, each is at least its age. */
+  /** The times of the last syncs, shortest first. While a call hangs, there is at least one, and each is at least its age. */
   get syncsMs(): number[] {
     const floorMs = this.#waitedMs > checkMs ? this.#waitedMs : 0;
+    if (this.#syncsMs.length === 0 && floorMs > 0) return [floorMs];
     return this.#syncsMs.map(ms => Math.round(Math.max(ms, floorMs))).sort((a, b) => a - b);
   }
 
