@@ -77,22 +77,18 @@ const delaysMs = {
   reluctant: 3_000,
   setAside: 7_000,
   shortOfMemory: 8_000,
-  standbyOfNewHome: 10_000,
 } as const;
+/** No client waits for a new home yet, so all but its preferred node wait this much longer. */
+const newHomeMs = 8_500;
 
 /** The time from the moment at which a home needs a node until this candidate claims it. */
 export function takeoverDelayMs(candidate: Candidate): number {
-  return delaysMs[rankOf(candidate)];
+  const rank = rankOf(candidate);
+  return delaysMs[rank] + (candidate.isNewHome && rank !== 'preferred' ? newHomeMs : 0);
 }
 
-function rankOf({
-  standing,
-  isPreferred,
-  isShortOfMemory,
-  isNewHome,
-}: Candidate): keyof typeof delaysMs {
+function rankOf({ standing, isPreferred, isShortOfMemory }: Candidate): keyof typeof delaysMs {
   if (isShortOfMemory) return 'shortOfMemory';
   if (!isWilling(standing)) return standing;
-  if (isPreferred) return 'preferred';
-  return isNewHome ? 'standbyOfNewHome' : 'standby';
+  return isPreferred ? 'preferred' : 'standby';
 }
