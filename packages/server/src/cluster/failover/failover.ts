@@ -177,7 +177,7 @@ export class Failover implements HomeFailures {
   #forgiveMendedDisk(): void {
     const isSetAside = this.#standing === 'setAside';
     if (this.#wasAsideForDisk && !isSetAside) {
-      this.distrustedUntilMs = 0;
+      this.distrustedUntilMs = this.#parts.clock.monotonicMs();
       this.#parts.alarms.set('term', null);
     }
     this.#wasAsideForDisk = isSetAside && this.#parts.firstRecord()?.aside?.cause === 'disk-failed';
@@ -282,8 +282,10 @@ export class Failover implements HomeFailures {
       });
       // A fault of the node itself, such as a missing file, would spoil its next takeover too.
       isDiskSuspect = error !== lease.error;
-      this.distrustedUntilMs = clock.monotonicMs() + (isDiskSuspect ? distrustMs : 0);
-      if (isDiskSuspect) alarms.setError('term', message);
+      if (isDiskSuspect) {
+        this.distrustedUntilMs = clock.monotonicMs() + distrustMs;
+        alarms.setError('term', message);
+      }
     }
     await this.#preload.discard('the takeover has ended early');
     this.term = null;

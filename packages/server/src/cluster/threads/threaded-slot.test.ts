@@ -199,6 +199,10 @@ for (const [role, state, failures] of [
     await site.report({ distrustedUntilMs: 0 });
     deepEqual([workers.length, slot.failover.report?.state], [2, 'building']);
     equal(slot.failover.distrustedUntilMs, diedAtMs + 600_000);
+    // A thread reports the present time when the machine returns with a mended disk.
+    const mendedAtMs = clock.monotonicMs();
+    await site.report({ distrustedUntilMs: mendedAtMs });
+    equal(slot.failover.distrustedUntilMs, mendedAtMs);
     equal(site.counters.clusterHomeFailures, failures);
     match(site.errors.join(), /^home 1: the thread has died/);
   });

@@ -249,7 +249,8 @@ export class ThreadedSlot implements Slot {
 
   #take(changes: Partial<SlotState>): void {
     const before = this.#state;
-    const distrustedUntilMs = Math.max(before.distrustedUntilMs, changes.distrustedUntilMs ?? 0);
+    // A new thread reports 0, which must not end the distrust that an earlier thread has caused.
+    const distrustedUntilMs = changes.distrustedUntilMs || before.distrustedUntilMs;
     this.#state = { ...before, ...changes, distrustedUntilMs };
     const { faults } = this.#context.door.front;
     const { key } = this.parts;
