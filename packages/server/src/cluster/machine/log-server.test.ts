@@ -8,19 +8,21 @@ import { LogServer, type LogServerOptions } from './log-server.ts';
 const skip = process.platform === 'win32' && 'the stand-in is a shell script';
 
 /** Runs a stand-in that ignores the request to stop, as a server with a hung disk does. */
-async function deafServer(t: TestContext) {
+async function deafServer(t: TestContext, commands = '') {
   const fixture = new Fixture(t);
-  const script = `#!/bin/sh\ntrap '' USR2 HUP\necho '[1] day time [INF] Server is ready' >&2\nexec sleep 600\n`;
+  const script = `#!/bin/sh\ntrap '' USR2 HUP\necho '[1] day time [INF] Server is ready' >&2\n${commands}\nexec sleep 600\n`;
   const program = fixture.write('nats-server', script);
   chmodSync(program, 0o700);
   const clock = new VirtualClock();
   const events: string[] = [];
   let pid = 0;
   const log = {
+    has: () => true,
     info: (_: string, fields: { pid: number }) => {
       pid = fields.pid;
     },
-    debug: () => events.push('ready'),
+    debug: (_: string, { text }: { text: string }) =>
+      events.push(text === 'Server is ready' ? 'ready' : 'debug'),
     warn: () => events.push('paused'),
     error: () => events.push('failed'),
   };
@@ -62,4 +64,19 @@ test('a stop during a pause starts no server', { skip }, async t => {
   await server.stop();
   server.pause(true);
   deepEqual([events, hasEnded()], [['ready', 'paused'], true]);
+});
+
+test('an error that repeats is logged once a minute for each other machine', { skip }, async t => {
+  const error = (host: number, n: number): string =>
+    `echo '[1] day time [ERR] 192.0.2.${host}:1887 - rid:${n} - TLS route handshake error: ` +
+    `read tcp 192.0.2.1:4000${n}->192.0.2.${host}:1887: i/o timeout' >&2`;
+  const script = [error(2, 1), error(2, 2), error(3, 3)].join('\n');
+  const { server, clock, events } = await deafServer(t, script);
+  await until(() => events.length === 4);
+  server.pause(true);
+  await clock.advance(60_000);
+  server.pause(false);
+  await until(() => events.length === 9);
+  const run = ['ready', 'failed', 'debug', 'failed'];
+  deepEqual(events, [...run, 'paused', ...run]);
 });

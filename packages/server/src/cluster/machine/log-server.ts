@@ -5,6 +5,7 @@ import { createInterface } from 'node:readline';
 import type { Writable } from 'node:stream';
 import { serverConfig } from '@godwit/cluster-nats';
 import { type Clock, diskSpace, sleep, type Timer } from '@godwit/runtime';
+import { BoundedMap } from '@godwit/runtime/internal';
 import { FrequentLog } from '../../log/frequent-log.ts';
 import type { Log } from '../../log/log.ts';
 import type { MachineFolder } from './machine-folder.ts';
@@ -26,6 +27,9 @@ const expected = [
 ];
 /** Other machines connect and close at once, to see whether the port is open. */
 const portCheck = /TLS (route )?handshake error: .*(EOF|reset by peer|broken pipe|closed)/;
+/** The server repeats some errors several times a second, as while another hangs. Each is logged this often. */
+const repeatMs = 60_000;
+const textsKept = 256;
 
 export interface LogServerOptions {
   /** The path of nats-server. */
@@ -39,6 +43,8 @@ export interface LogServerOptions {
 export class LogServer {
   readonly #options: LogServerOptions;
   readonly #often: FrequentLog;
+  /** When each recent warning or error was last logged, by its text without ports and connection numbers. */
+  readonly #loggedAtMs = new BoundedMap<string, number>(textsKept);
   readonly #stopping = new AbortController();
   #running: Promise<void> | null = null;
   #child: ChildProcess | null = null;
@@ -173,7 +179,16 @@ export class LogServer {
       level === 'INF' || portCheck.test(text) || expected.some(part => text.includes(part));
     if (isRoutine) this.#options.log.debug('log server', { text });
     else if (level === 'FTL') this.#options.log.error('the log server has failed', { text });
+    else if (this.#isRepeat(text)) this.#options.log.debug('log server', { text });
     else if (level === 'WRN') this.#often.write('warn', 'the log server warns', { text });
     else this.#often.write('error', 'the log server reports an error', { text });
+  }
+
+  #isRepeat(text: string): boolean {
+    const key = text.replace(/:\d+(?=[ :-])/g, '');
+    const nowMs = this.#options.clock.monotonicMs();
+    if (nowMs - (this.#loggedAtMs.get(key) ?? Number.NEGATIVE_INFINITY) < repeatMs) return true;
+    this.#loggedAtMs.set(key, nowMs);
+    return false;
   }
 }
