@@ -13,6 +13,7 @@ export async function runService(folder: string): Promise<void> {
   await machine.run('dpkg --install *.deb; godwit pub -t kept -m before -r -q 1');
   const founded = await machine.run('godwit cluster init --name a --address 127.0.0.1');
   match(founded, /waiting for 2 more machines/);
+  match(await machine.run('godwit cluster init'), /stays as it is.\nRestarting the service/);
   const [join] = /godwit cluster join \S+/.exec(founded)!;
   const other = (name: string): string => `-c /var/lib/${name}/godwit.toml`;
   const start = (name: string, number: number): Promise<string> =>

@@ -5,7 +5,7 @@ import { ClusterCaller } from '@godwit/server/cluster';
 import { say } from '../ctl/ctl-command.ts';
 import { ExitCode } from '../exit-code.ts';
 import { Rollback } from '../setup/rollback.ts';
-import { startService } from '../setup/service.ts';
+import { isServiceRunning, startService } from '../setup/service.ts';
 import { followChange } from './follow-change.ts';
 import type { MachinePlace } from './machine-place.ts';
 
@@ -22,6 +22,7 @@ export async function startMachine(
   else if (!isService) say(`This command now runs as the broker. Next time, use: ${command}`);
   if (!start) return ExitCode.success;
   if (!isService) return becomeServe(configFile);
+  if (isServiceRunning()) say('Restarting the service godwit, which disconnects its clients.');
   startService(new Rollback());
   await followChange(new ClusterCaller(machine));
   say('The service godwit is running; "godwit cluster status" shows a cluster of three or more.');

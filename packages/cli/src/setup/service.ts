@@ -82,9 +82,13 @@ export async function installService(
   rollback.add(() => runProgram('systemctl', [where, 'disable', unit]));
 }
 
+export function isServiceRunning(): boolean {
+  return succeeds('is-active', unit);
+}
+
 /** Adds the step that runs last in a rollback: the service starts again if it is running now. */
 export function rememberService(rollback: Rollback): void {
-  if (succeeds('is-active', unit)) rollback.addLast(() => restart(unit));
+  if (isServiceRunning()) rollback.addLast(() => restart(unit));
 }
 
 /** Returns when the broker is ready. @throws Error with the broker's last log lines */
