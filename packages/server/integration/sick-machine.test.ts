@@ -107,6 +107,19 @@ const faults: [name: string, start: Start, cause: RegExp, role?: string][] = [
     /its link to node/,
   ],
   [
+    'a bad cable under traffic',
+    (cluster, victim) => {
+      const isLost = (): boolean => cluster.clock.monotonicMs() % 7_000 < 1_000;
+      for (const name of cluster.names) {
+        const condition = cluster.condition(name);
+        condition.isLate = server => (name === victim) !== (server === victim) && isLost();
+        condition.trafficBytes = name === victim ? 7e5 : 1e6;
+      }
+    },
+    /its links to other nodes/,
+    'first home',
+  ],
+  [
     'a flapping link',
     (cluster, ...ends) => cluster.delay(...ends, cluster.inTurn(3_000)),
     /its link to node/,
@@ -153,7 +166,7 @@ async function sickRun(
   start(cluster, victim, peer);
   await cluster.until(() => cause.test(status().problems[0]));
   const aside = cluster.asideAt(witness);
-  const blamed = /link/.test(cause.source) && role === 'first home' ? peer : victim;
+  const blamed = /link to/.test(cause.source) && role === 'first home' ? peer : victim;
   equal(aside, /is down/.test(cause.source) ? undefined : blamed);
   await cluster.until(() =>
     status().homes!.every(one => one.state === 'serving' && one.node !== aside),

@@ -12,7 +12,7 @@ type Mend = () => unknown;
 
 export interface Fault {
   /** @param peer the machine at the other end of a link */
-  start(victim: Machine, peer: Machine): Mend | Promise<Mend>;
+  start(victim: Machine, peer: Machine, third: Machine): Mend | Promise<Mend>;
   /** The problem with which the status names the fault. */
   readonly problem: RegExp;
   /** The homes stay linked, so they promise one order. */
@@ -71,12 +71,24 @@ async function drop(from: Machine, to: Machine, only = ''): Promise<Mend> {
   };
   await nft(`add table ip fault; add chain ip fault in { type filter hook input priority 0; }
     add rule ip fault in ip saddr { ${from.host}, ${from.serverHost} } ${only} drop`);
-  return () => nft('delete table ip fault');
+  return () => nft('flush table ip fault');
 }
 
 async function dropBothWays(one: Machine, other: Machine, only = ''): Promise<Mend> {
   const mends = await Promise.all([drop(one, other, only), drop(other, one, only)]);
   return () => Promise.all(mends.map(mend => mend()));
+}
+
+/** Drops this part of the packets on all links of a machine. */
+export function badCable(percent: number): Fault {
+  return {
+    async start(victim, ...others) {
+      const only = `numgen random mod 100 lt ${percent}`;
+      const mends = await Promise.all(others.map(other => dropBothWays(victim, other, only)));
+      return () => Promise.all(mends.map(mend => mend()));
+    },
+    problem: badLink,
+  };
 }
 
 function pause(pid: number): Mend {
@@ -135,6 +147,8 @@ export const faults: Readonly<Record<string, Fault>> = {
     start: (victim, peer) => dropBothWays(victim, peer, 'numgen random mod 100 lt 25'),
     problem: badLink,
   },
+  'cable-10': badCable(10),
+  'cable-25': badCable(25),
   'flapping-link': {
     start: (victim, peer) => repeat(() => dropBothWays(victim, peer), 4_000, 4_000),
     problem: badLink,
@@ -179,9 +193,9 @@ export const faults: Readonly<Record<string, Fault>> = {
   },
 };
 
-/** Lets a machine send at most 4 Mbit/s. */
-export async function narrowLine(machine: Machine): Promise<void> {
-  const shape = 'qdisc add dev eth0 root tbf rate 4mbit burst 32kb latency 300ms';
+/** Lets a machine send at most this many Mbit/s. */
+export async function narrowLine(machine: Machine, megabits = 4): Promise<void> {
+  const shape = `qdisc add dev eth0 root tbf rate ${megabits}mbit burst 32kb latency 300ms`;
   const tc = machine.service('tc', ...shape.split(' '));
   tc.start();
   equal(await tc.exited, 0, tc.output);

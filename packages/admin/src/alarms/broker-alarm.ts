@@ -36,6 +36,8 @@ const nextSteps: Readonly<Record<Exclude<AlarmName, 'queue'>, string>> = {
   storage:
     'check the disk and its free space (in a cluster, the log servers first), and read the log',
 };
+const stepForStall =
+  'in a cluster, run "godwit cluster status", which names a full network or a sick machine; on a single broker, find out what slows its disk';
 const stepForUsers =
   'see "godwit ctl users --expiring", and run "godwit ctl issue-certificate NAME", or revoke a certificate that is out of use';
 const stepAtLimit =
@@ -303,7 +305,7 @@ const kinds: { readonly [Code in BrokerAlarmCode]: AlarmKind<Code> } = {
     name: 'storage',
     severity: 'critical',
     message: ({ state }) => `the storage is ${state}`,
-    nextStep: nextSteps.storage,
+    nextStep: ({ state }) => (state === 'stalled' ? stepForStall : nextSteps.storage),
   },
 };
 

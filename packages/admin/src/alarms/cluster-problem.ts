@@ -24,7 +24,6 @@ const generalNodeStep = "solve the other problems, and read that node's log";
 const awaitHome = 'if most log servers are down, start them; otherwise wait for the takeover';
 const awaitReplicas = 'keep all log servers running until the replicas are up to date';
 const awaitPorts = 'solve the other problems; the ports open by themselves';
-const checkDisk = "check that node's disk and its free space, and read its log";
 const adopt = 'finish "godwit cluster adopt", or run it on a backup or on the copies of the nodes';
 
 const remedies: Readonly<Record<AlarmFields['remedy'], (node: string) => string>> = {
@@ -84,7 +83,7 @@ const wordings: { readonly [Code in ClusterProblemCode]: Wording<FieldOf<Code>> 
   },
   'log-server-behind': {
     message: ({ server }) => `the log server ${server} is behind`,
-    nextStep: 'wait until it has caught up; if it does not, check its disk and its network',
+    nextStep: 'wait until it has caught up; if it does not, check its network, and then its disk',
   },
   'log-server-unchecked': {
     message: ({ server }) => `no node checks the settings and the free space of ${server}`,
@@ -176,11 +175,12 @@ const wordings: { readonly [Code in ClusterProblemCode]: Wording<FieldOf<Code>> 
   },
   'copy-failed': {
     message: ({ error }) => `cannot update the copy: ${error}`,
-    nextStep: checkDisk,
+    nextStep:
+      "after a timeout, check that node's network; otherwise look at its disk, its free space and its log",
   },
   'folder-failed': {
     message: ({ file, error }) => `cannot update ${file}: ${error}`,
-    nextStep: checkDisk,
+    nextStep: "check that node's disk and its free space, and read its log",
   },
   'term-failed': {
     message: ({ error }) => `its last term as the home failed: ${error}`,

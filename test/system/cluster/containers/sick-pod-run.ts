@@ -77,7 +77,8 @@ const trials: Record<string, Trial> = {
       for (const name of ['hung-disk', 'read-only-disk']) {
         const pid = Number(execFileSync('pgrep', ['-f', `^\\S*nats-server .*${volumeOf(last)}`]));
         const mend = await faults[name].start(
-          { node: last.node, server: { pid } } as Machine,
+          { node: last.node, serverPid: pid } as Machine,
+          first,
           first,
         );
         await checkAside(last);

@@ -11,7 +11,15 @@ import { HomesLoad } from '../homes-load.ts';
 import { balanced, configure, shareMapAt } from '../homes-site.ts';
 import { type Machine, threadCount, token } from '../machine.ts';
 import { expectOpen } from '../operator.ts';
-import { type Fault, faults, leaveFree, mountVolume, narrowLine } from '../sick-faults.ts';
+import { Readings } from '../readings.ts';
+import {
+  badCable,
+  type Fault,
+  faults,
+  leaveFree,
+  mountVolume,
+  narrowLine,
+} from '../sick-faults.ts';
 import { clientOf, type Site, until } from '../site.ts';
 import { type Trials, within } from '../trial.ts';
 
@@ -101,8 +109,10 @@ async function sickRun(site: Site, fault: Fault, role: (typeof roles)[number]): 
   const peer = site.others(victim).find(one => one !== witness)!;
   const history = new History(site, await shareMapAt(first, homeCount), [witness], 200);
   await history.subscribe();
+  const readings = new Readings(site, [peer, witness]);
+  await readings.measure('before the fault', 5_000);
   const startMs = clock.monotonicMs();
-  const mend = await fault.start(victim, peer);
+  const mend = await fault.start(victim, peer, witness);
   let isMended = false;
   // A process with a hung disk cannot be killed, so a failed trial must end the fault first.
   site.defer(() => isMended || mend());
@@ -114,12 +124,18 @@ async function sickRun(site: Site, fault: Fault, role: (typeof roles)[number]): 
     if (fault.keepsPorts) equal((await victim.get('/readyz')).status, 503);
     else if (aside !== undefined) await expectOpen(aside, false);
     load.enterAt([peer, witness].filter(one => one !== aside));
-    await sleep(clock, afterMs);
+    await sleep(clock, afterMs / 2);
+    expectPrompt(await readings.measure('afterwards', afterMs / 2));
+    readings.stop();
   };
   await history.command(watch, { retain: true, isOrdered: fault.keepsOrder === true });
   printWaits(history.waits, startMs);
   // A lossy link can silence a healthy home, but a machine that is away must not depose one.
   if (fault === faults['flapping-machine']) doesNotMatch(victim.node.output, /home is silent/);
+  if (fault === faults['paused-log-server']) {
+    const errors = witness.node.output.match(/TLS route handshake error.*/g) ?? [];
+    ok(errors.length <= 2 * Math.ceil((clock.monotonicMs() - startMs) / 60_000), errors.join('\n'));
+  }
   await history.race();
   await load.flows();
   await load.settle();
@@ -133,6 +149,11 @@ async function sickRun(site: Site, fault: Fault, role: (typeof roles)[number]): 
   }
   await site.healthy();
   for (const machine of site.machines) await site.served(machine);
+}
+
+/** The bound is enforced with `--timed` only, because it needs an idle machine. */
+function expectPrompt(medianMs: number): void {
+  ok(medianMs < 200 || !process.argv.includes('--timed'), 'the readings still wait too long');
 }
 
 function printWaits(waits: History['waits'], startMs: number): void {
@@ -155,6 +176,20 @@ export const sickTrials: Trials = {
     ),
   ),
 
+  /** A loss of 2 % does little harm, so the machine may stay. No other machine may be blamed. */
+  async 'sick-cable-2'(site) {
+    await formCluster(site);
+    await balanced(site.machines, homeCount);
+    const witness = await site.healthy();
+    const [victim, peer] = site.others(witness);
+    const readings = new Readings(site, [peer, witness]);
+    await readings.measure('before the fault', 10_000);
+    await badCable(2).start(victim, peer, witness);
+    expectPrompt(await readings.measure('during the fault', 60_000));
+    console.log(/this node is set aside.*/.exec(victim.node.output)?.[0] ?? 'nobody is set aside');
+    for (const { node } of [peer, witness]) doesNotMatch(node.output, /this node is set aside/);
+  },
+
   /** Volumes that are just large enough for three homes can still be told from a full one. */
   async 'sick-small-volumes'(site) {
     await formCluster(site, 3.25 * 1024 ** 3);
@@ -171,7 +206,7 @@ export const sickTrials: Trials = {
     const witness = await site.healthy();
     const [victim, other] = site.others(witness);
     load.faults.cycle += 1;
-    const mend = await faults['flapping-machine'].start(victim, other);
+    const mend = await faults['flapping-machine'].start(victim, other, witness);
     await until('its log server is off', () => /stopping the log server/.test(victim.node.output));
     await mend();
     await site.problem(victim, RegExp(`log server nats://${victim.host}:\\d+ is down`));
@@ -195,8 +230,21 @@ export const sickTrials: Trials = {
     for (let round = 0; round < 12; round += 1) {
       clients[round % 3].publish('firmware', randomBytes(1e6), { qos: 1, retain: round % 2 === 0 });
       await sleep(clock, 6_000);
+      const status = await site.machines[round % 3].status().catch(() => null);
+      doesNotMatch(JSON.stringify(status?.alarms ?? []), /check (the|its|that node's) disk/);
       for (const { node } of site.machines) doesNotMatch(node.output, /a node aside/);
     }
+  },
+
+  /** The lines of all machines become too slow for the steady traffic that they have carried. */
+  async 'full-lines-of-readings'(site) {
+    await formCluster(site);
+    await balanced(site.machines, homeCount);
+    const readings = new Readings(site, site.machines);
+    await readings.measure('on fast lines', 10_000);
+    for (const machine of site.machines) await narrowLine(machine, 2);
+    await readings.measure('on slow lines', 60_000);
+    for (const { node } of site.machines) doesNotMatch(node.output, /a node aside/);
   },
 
   /** `BUSY_LOOPS` programs take the CPU from all machines alike, for `MINUTES`. */

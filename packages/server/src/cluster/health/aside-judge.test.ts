@@ -60,12 +60,29 @@ class Scene {
   }
 }
 
-/** All links of b are late, while the other machines carry `othersBytes`. */
-const lateLine = (trafficBytes: number, othersBytes: number) => ({
-  a: { lagging: ['b'], trafficBytes: othersBytes },
-  b: { lagging: ['a', 'c'], trafficBytes },
-  c: { lagging: ['b'] },
+/** A machine's traffic, with what it sends in kB/s. */
+const sends = (whileLate: number, peak = whileLate, usual = whileLate) => [
+  { whileLate: 0, peak: 0, usual: 0 },
+  { whileLate: 1000 * whileLate, peak: 1000 * peak, usual: 1000 * usual },
+];
+const always = { count: 20, stalls: 1 };
+/** All links of b are late, while a sends `othersRate`. */
+const lateLine = (traffic: NodeHealth['traffic'], othersRate = 0) => ({
+  a: { lagging: ['b'], latePings: { b: always }, traffic: sends(othersRate) },
+  b: { lagging: ['a', 'c'], latePings: { a: always, c: always }, traffic },
+  c: { lagging: ['b'], latePings: { b: always } },
 });
+/** Single pings are late: `ab` is the number of those from a to b. */
+function stalling(counts: Record<string, number>, more: ByNode<NodeHealth> = {}) {
+  const health = { ...more };
+  for (const [[from, to], count] of Object.entries(counts)) {
+    const latePings = { ...health[from]?.latePings, [to]: { count, stalls: count } };
+    health[from] = { ...health[from], latePings };
+  }
+  return health;
+}
+const cableOfA = { ab: 3, ac: 2, ba: 2, ca: 3 };
+const linkAB = { a: { lagging: ['b'] }, b: { lagging: ['a'] } };
 
 const findings: [title: string, health: ByNode<NodeHealth>, aside?: string][] = [
   ['one slow disk', { b: slow }, 'b'],
@@ -91,15 +108,25 @@ const findings: [title: string, health: ByNode<NodeHealth>, aside?: string][] = 
   ['an overloaded home that takes no link', { a: late, b: { unlinked: ['a'] }, c: late }],
   ['a home that nobody reaches', { b: { unlinked: ['a'] }, c: { unlinked: ['a'] } }, 'a'],
   ['a lossy link', { b: { lagging: ['c'] }, c: { lagging: ['b'] } }, 'c'],
-  ['a line that is full', lateLine(250_000, 500_000)],
-  ['a lossy line with little traffic', lateLine(249_999, 0), 'b'],
-  ['a lossy line beside a much busier machine', lateLine(1e6, 2.1e6), 'b'],
-  ['a slow disk behind a full line', { b: { ...slow, ...lateLine(1e6, 0).b } }, 'b'],
+  ['a line that is full', lateLine(sends(425, 500), 500)],
+  ['a line that bursts fill', lateLine(sends(200, 500, 50), 100)],
+  ['a lossy line with little traffic', lateLine(sends(124)), 'b'],
+  ['a lossy line beside a busier machine', lateLine(sends(424), 500), 'b'],
+  ['a lossy line of the busiest machine', lateLine(sends(800, 1000), 300), 'b'],
+  ['a slow disk behind a full line', { b: { ...slow, ...lateLine(sends(500)).b } }, 'b'],
   [
     'one lossy link of a busy machine',
-    { b: { lagging: ['c'], trafficBytes: 1e6 }, c: { lagging: ['b'] } },
-    'c',
+    stalling({ ab: 9, ba: 9 }, { ...linkAB, b: { ...linkAB.b, traffic: sends(500) } }),
+    'b',
   ],
+  ['a cable that loses some packets', stalling({ ...cableOfA, bc: 1 }), 'a'],
+  ['a cable that loses few packets', stalling({ ...cableOfA, ab: 2 })],
+  ['stalls on all links', stalling({ ...cableOfA, bc: 1, cb: 1 })],
+  ['stalls on one link', stalling({ ab: 5, ba: 5, ac: 2 })],
+  ['stalls of one log server', stalling({ ba: 5, ca: 5, ab: 3 })],
+  ['stalls in bursts', stalling(cableOfA, { a: { traffic: sends(200, 500, 50) } })],
+  ['a cable of which one link lags first', stalling({ ac: 1, ca: 1 }, linkAB), 'a'],
+  ['a lossy link and a stray stall', stalling({ ac: 1 }, linkAB), 'b'],
   ['a slow log server', { a: { lagging: ['c'] }, b: { lagging: ['c'] } }],
   ['three bad links', { a: { unlinked: ['b'] }, b: { unlinked: ['c'] }, c: { unlinked: ['a'] } }],
 ];
@@ -143,14 +170,12 @@ for (const [at, [reason, changes, health]] of obstacles.entries()) {
   });
 }
 
-test('bad links do not count for 30 s after a line was full', () => {
+test('bad links do not count while a line is full', () => {
   const [scene, badLink] = [new Scene(), { c: { unlinked: ['a'] } }];
-  scene.pass(1, lateLine(1e6, 0));
-  scene.pass(29, badLink);
+  scene.pass(30, { ...badLink, b: lateLine(sends(500)).b });
   equal(scene.judge.note, 'the network of node b seems too slow for its traffic');
-  scene.pass(1, badLink);
-  equal(scene.judge.note, null);
-  deepEqual([scene.pass(4, badLink), scene.pass(1, badLink)], [undefined, 'c']);
+  deepEqual([scene.pass(5, badLink), scene.judge.note], [undefined, null]);
+  equal(scene.pass(1, badLink), 'c');
 });
 
 test('a passing fault sets nobody aside', () => {

@@ -17,7 +17,7 @@ import type { NodeReport } from '../membership/peers.ts';
 import { asideObstacle, type ClusterFacts } from './aside-obstacle.ts';
 import { type Diagnosis, diagnose, type Sickness } from './diagnosis.ts';
 import { stopsLogServer } from './log-server-pause.ts';
-import { judging, link } from './thresholds.ts';
+import { judging } from './thresholds.ts';
 
 /** The fields of the first home's record that say who is set aside, and who was. */
 export type AsideFields = Pick<HomeRecord, 'aside' | 'returns'>;
@@ -49,8 +49,6 @@ export class AsideJudge {
   #exclusion: Exclusion | null = null;
   /** For how long there have been symptoms for which no single machine is to blame. */
   #sharedSeconds = 0;
-  /** The node whose line was full last, and for how long bad links still do not count. */
-  #fullLine = { node: '', secondsLeft: 0 };
   /** The last report of each node of the cluster, also of one that is silent now. */
   #lastReports: ReadonlyMap<string, NodeReport> = new Map();
 
@@ -60,7 +58,9 @@ export class AsideJudge {
     if (this.#exclusion?.node !== aside?.node) this.#exclusion = null;
     const diagnosis = this.#diagnose(facts);
     this.note = this.#noteOnSharedFault(diagnosis, aside);
-    const lasting = this.#suspect(this.#unlessSaturated(diagnosis));
+    if (diagnosis.saturatedNode !== undefined)
+      this.note ??= `the network of node ${diagnosis.saturatedNode} seems too slow for its traffic`;
+    const lasting = this.#suspect(diagnosis.sickness);
     const decision = lasting && this.#setAside(lasting, diagnosis, facts);
     return decision ?? (aside ? this.#bringBack(aside, diagnosis, facts) : forgetReturns(facts));
   }
@@ -132,15 +132,6 @@ export class AsideJudge {
     if (this.#sharedSeconds < judging.lastingSeconds) return null;
     const list = inService.map(({ node, description }) => `${node} (${description})`).sort();
     return `these nodes stay in service because other machines are not clearly better: ${list.join(', ')}`;
-  }
-
-  /** Returns the diagnosed sickness, unless it is a bad link and a line has lately been full. */
-  #unlessSaturated({ sickness, saturatedNode: node }: Diagnosis): Sickness | null {
-    if (node === undefined) this.#fullLine.secondsLeft -= 1;
-    else this.#fullLine = { node, secondsLeft: link.saturatedSeconds };
-    if (this.#fullLine.secondsLeft <= 0) return sickness;
-    this.note ??= `the network of node ${this.#fullLine.node} seems too slow for its traffic`;
-    return sickness?.cause === 'link' ? null : sickness;
   }
 }
 

@@ -1,11 +1,7 @@
 /** Finds in the nodes' reports the one machine that is sick while all others are well. */
-import type { NodeHealth } from '../membership/node-health.ts';
-import { cpu, disk, link, room } from './thresholds.ts';
-
-/** The measurements of a node that is running and has joined. */
-export interface NodeSample extends NodeHealth {
-  readonly node: string;
-}
+import type { NodeSample } from '../membership/node-health.ts';
+import { type BadLink, badLinks, saturatedNode, worseEnd } from './network-diagnosis.ts';
+import { cpu, disk, room } from './thresholds.ts';
 
 export interface Sickness {
   readonly node: string;
@@ -56,7 +52,9 @@ export function diagnose(facts: DiagnosisFacts): Diagnosis {
     badlyLinked: [...new Set(links.flat())],
     saturatedNode: saturatedNode(samples),
   };
-  if (symptoms.length === 0) return { ...found, sickness: linkSickness(links, facts) };
+  // The traffic that fills a line would only follow the homes to another machine.
+  if (symptoms.length === 0)
+    return { ...found, sickness: found.saturatedNode ? null : linkSickness(links, facts) };
   const [{ isBetter, ...sickness }] = symptoms;
   const standsOut =
     symptoms.length === 1 &&
@@ -125,39 +123,17 @@ function roomOf({ roomBytes }: NodeSample): number {
   return roomBytes ?? Number.POSITIVE_INFINITY;
 }
 
-/** Each pair has the node that complains, and then the node that it complains of. */
-function badLinks(samples: readonly NodeSample[]): [string, string][] {
-  const named = (name: string): NodeSample | undefined => samples.find(({ node }) => node === name);
-  return samples.flatMap(({ node, unlinked, lagging, pace }) => {
-    // A bad network delays both sides. If only one side lags, its peer's log server is slow.
-    const mutual = lagging.filter(peer => named(peer)?.lagging.includes(node));
-    // An overloaded node may be too slow to open a link in time.
-    const unreached = unlinked.filter(peer => !pace.isLate && named(peer)?.pace.isLate === false);
-    return [...unreached, ...mutual].map((peer): [string, string] => [node, peer]);
-  });
-}
-
-/** Finds a node that answers late although it carries much traffic. A faulty network carries little. */
-function saturatedNode(samples: readonly NodeSample[]): string | undefined {
-  const mostBytes = Math.max(...samples.map(({ trafficBytes = 0 }) => trafficBytes));
-  return samples.find(
-    ({ lagging, trafficBytes = 0 }) =>
-      lagging.length > samples.length / 2 &&
-      trafficBytes >= Math.max(link.saturatedBytesMin, mostBytes / 2),
-  )?.node;
-}
-
 function linkSickness(
-  links: readonly [string, string][],
+  links: readonly BadLink[],
   { samples, aside, first }: DiagnosisFacts,
 ): Sickness | null {
   const ends = links[0]?.filter(end => links.every(pair => pair.includes(end))) ?? [];
   if (ends.length === 0) return null;
   if (ends.length === 1)
     return { node: ends[0], cause: 'link', description: 'its links to other nodes fail' };
-  // Either end of a single link would do. The first home stays, unless no other node reaches it.
+  // If both ends of a single link look alike, the first home stays, unless no other node reaches it.
   const fallback = samples.length === 2 ? ends[1] : ends.toSorted().findLast(end => end !== first);
-  const node = ends.find(end => end === aside) ?? fallback!;
+  const node = ends.find(end => end === aside) ?? worseEnd(ends, samples) ?? fallback!;
   const peer = ends.find(end => end !== node);
   return { node, peer, cause: 'link', description: `its link to node ${peer} fails` };
 }

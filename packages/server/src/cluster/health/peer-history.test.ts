@@ -57,3 +57,10 @@ for (const [finding, found, notFound] of [
     for (const seconds of notFound) deepEqual(after(seconds)[finding], [], seconds);
   });
 }
+
+test("late pings in a row are one stall, and the node's own delays do not count", () => {
+  deepEqual(after('lll.l.xx').latePings, { b: { count: 6, stalls: 3 } });
+  deepEqual(after('L.ll.l').latePings, { b: { count: 2, stalls: 1 } });
+  deepEqual(after(`ll${'.'.repeat(29)}`).latePings, { b: { count: 1, stalls: 1 } });
+  deepEqual(after('L.L.L').latePings, {});
+});

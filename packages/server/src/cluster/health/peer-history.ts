@@ -1,7 +1,8 @@
 /** What one node has seen of the others lately: late answers of their log servers, and absences. */
 import type { ServerState } from '@godwit/storage-local/replicated';
+import type { LatePings } from '../membership/node-health.ts';
 import type { NodeReport } from '../membership/peers.ts';
-import { absence, link } from './thresholds.ts';
+import { absence, line, link } from './thresholds.ts';
 
 const { returnSeconds, unsteadySeconds } = absence;
 const never = Number.NEGATIVE_INFINITY;
@@ -28,13 +29,24 @@ export class PeerHistory {
 
   /** The nodes whose log servers answer late much more often than the one on this machine. */
   get lagging(): string[] {
-    const lateMin = link.latePingsMin + 2 * lateCount(this.#ownPings);
+    const lateMin = link.latePingsMin + 2 * lateCount(this.#ownPings.slice(-link.pingsKept));
     return this.#namesOf(
       ({ heardAt, pings: results }) =>
         heardAt === this.#second &&
-        lateCount(results) >= lateMin &&
+        lateCount(results.slice(-link.pingsKept)) >= lateMin &&
         results.includes(true, -link.recentPings),
     );
+  }
+
+  /** The late pings of each peer's log server, without those that a delay on this machine explains. */
+  get latePings(): Record<string, LatePings> {
+    const entries = [...this.#peers].map(([node, { pings }]) => {
+      const [count, stalls] = [lateCount, stallCount].map(countOf =>
+        Math.max(0, countOf(pings) - 2 * countOf(this.#ownPings)),
+      );
+      return [node, { count: Math.max(count, stalls), stalls }] as const;
+    });
+    return Object.fromEntries(entries.filter(([, { count }]) => count > 0));
   }
 
   get unsteady(): string[] {
@@ -58,7 +70,7 @@ export class PeerHistory {
     const withPing = (earlier: readonly boolean[], name: string | undefined): boolean[] => {
       const server = servers.find(one => one.name === name);
       const isLate = server !== undefined && (server.error !== null || server.isLate === true);
-      return [...earlier, isLate].slice(-link.pingsKept);
+      return [...earlier, isLate].slice(-line.windowSeconds);
     };
     this.#second += 1;
     const now = this.#second;
@@ -84,6 +96,10 @@ export class PeerHistory {
   #namesOf(matches: (peer: Peer) => boolean): string[] {
     return [...this.#peers].flatMap(([node, peer]) => (matches(peer) ? node : []));
   }
+}
+
+function stallCount(results: readonly boolean[]): number {
+  return results.filter((isLate, at) => isLate && !results[at - 1]).length;
 }
 
 function lateCount(results: readonly boolean[]): number {

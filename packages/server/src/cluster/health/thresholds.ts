@@ -13,7 +13,7 @@ export const judging = {
   soonerSeconds: { 'disk-full': 1, unsteady: 2 } as Readonly<Record<string, number | undefined>>,
   /** A machine returns once the others have needed it for this long. A report counts for 4 s. */
   neededSeconds: 5,
-  /** The first probation outlasts the longest window of a measurement, so a lasting fault shows again. */
+  /** The first probation is as long as the longest window of a measurement, so a lasting fault shows again. */
   probationSeconds: 30,
   /** Each relapse doubles the probation up to this. A hidden fault then harms clients twice an hour. */
   probationSecondsMax: 1_800,
@@ -63,12 +63,26 @@ export const link = {
   latePingsMin: 4,
   /** One of this many newest pings must be late too, so that a short outage stops counting before it is judged. */
   recentPings: 4,
-  /** A machine's traffic is the average of this many seconds. */
-  trafficSeconds: 5,
-  /** Less traffic than this in a second fills no line on which a cluster can work. */
-  saturatedBytesMin: 250_000,
-  /** After a line was full, bad links do not count for this long. By then its late pings are forgotten. */
-  saturatedSeconds: 30,
+} as const;
+
+/** A machine's line carries all its links. The measurements are from docs/adr/0063-bad-cables.md. */
+export const line = {
+  /** Late pings and traffic count for this long. That gives 60 pings for each link, from its two ends. */
+  windowSeconds: 30,
+  /** A link shares in the trouble of a line from this many late pings on. One short outage causes two. */
+  latePingsMin: 3,
+  /** A line is lossy if its average link stalls this often. We measured 2.5 with 2 % loss, and 8 with 10 %. */
+  stallsMin: 5,
+  /** A lossy line stalls this many times as often as other links. Each direction has at least one in this many stalls. */
+  lossyFactor: 4,
+  /** Of a bad link's ends, the one with this many more stalls elsewhere is blamed. One stall may be chance. */
+  leadStalls: 2,
+  /** A full line carries this part of its own peak and of the busiest machine's usual rate. We measured 0.88 to 1. */
+  ceilingPart: 0.85,
+  /** A line is also full if it is late in bursts of this many times the busiest machine's usual rate. */
+  burstFactor: 2,
+  /** No line is full below this rate in one direction. A machine at rest carries a steady 50 kB/s, which is no ceiling. */
+  bytesPerSecondMin: 125_000,
 } as const;
 
 export const absence = {

@@ -1,4 +1,4 @@
-import { deepEqual, equal } from 'node:assert/strict';
+import { deepEqual } from 'node:assert/strict';
 import { test } from 'node:test';
 import { TrafficMeter, trafficIn } from './traffic-meter.ts';
 
@@ -9,14 +9,30 @@ test('the traffic of all interfaces but loopback counts, in both directions', ()
   eth0:  1000 7 0 0 0 0 0 0   200 7 0 0 0 0 0 0
   eth1:30 7 0 0 0 0 0 0 4 7 0 0 0 0 0 0
 `;
-  equal(trafficIn(table), 1234);
+  deepEqual(trafficIn(table), [1030, 204]);
 });
 
-test('the rate is the average of five seconds, and begins anew after a break', () => {
-  const totals = [100, 160, 160, 160, 160, 160, 160, 900, 907];
-  const meter = new TrafficMeter(() => totals.shift()!);
-  deepEqual(
-    Array.from('+++++++-++', sign => meter.measure(sign === '+')),
-    [undefined, 60, 30, 20, 15, 12, 0, undefined, undefined, 7],
-  );
+/** @param seconds has an `l` for each second with a late ping */
+function measured(seconds: string, rates: readonly number[], stepMs = 1000) {
+  let total = 0;
+  const meter = new TrafficMeter(() => [0, total]);
+  return Array.from(seconds, (sign, at) => {
+    total += rates[at] ?? 1;
+    return meter.measure(sign === 'l', at * stepMs)?.[1];
+  }).at(-1);
+}
+
+test('the rates begin after the first late ping, and a burst counts for the next second too', () => {
+  deepEqual(measured('.l..l...', [99, 99, 2, 8, 4, 2, 10, 2]), {
+    usual: 4,
+    peak: 10,
+    whileLate: 8,
+  });
+  deepEqual(measured('ll', [0, 8], 2000), { usual: 4, peak: 4, whileLate: 4 });
+  deepEqual(measured('.l.', []), undefined);
+});
+
+test('a late ping counts for 30 s', () => {
+  deepEqual(measured(`ll${'.'.repeat(29)}`, [0, 8]), { usual: 1, peak: 8, whileLate: 8 });
+  deepEqual(measured(`ll${'.'.repeat(30)}`, [0, 8]), undefined);
 });

@@ -1,43 +1,71 @@
 /** Measures how much this machine sends and receives, which tells a full line from a faulty one. */
 import { readFileSync } from 'node:fs';
-import { link } from './thresholds.ts';
+import type { TrafficRates } from '../membership/node-health.ts';
+import { line } from './thresholds.ts';
 
-/** Adds up the bytes received and sent in Linux's table of network interfaces, without loopback. */
-export function trafficIn(table: string): number {
-  return table
-    .split('\n')
-    .slice(2)
-    .map(line => line.trim().split(/[:\s]+/))
-    .filter(([name]) => name !== '' && name !== 'lo')
-    .reduce((sum, columns) => sum + Number(columns[1]) + Number(columns[9]), 0);
+/** Returns the bytes that the machine has carried in each direction that it can tell apart. */
+type TrafficSensor = () => readonly number[];
+
+interface Reading {
+  readonly atMs: number;
+  readonly totals: readonly number[];
+  readonly isLate: boolean;
 }
 
-/** Returns the bytes that this machine has sent and received, or 0 if the system does not say. */
-function machineTraffic(): number {
+/** Returns the bytes received and the bytes sent in Linux's table of network interfaces, without loopback. */
+export function trafficIn(table: string): number[] {
+  const rows = table
+    .split('\n')
+    .slice(2)
+    .map(row => row.trim().split(/[:\s]+/))
+    .filter(([name]) => name !== '' && name !== 'lo');
+  return [1, 9].map(column => rows.reduce((sum, row) => sum + Number(row[column]), 0));
+}
+
+/** Returns zeros if the system does not report its traffic. */
+function machineTraffic(): number[] {
   try {
     return trafficIn(readFileSync('/proc/self/net/dev', 'latin1'));
   } catch {
-    return 0;
+    return [0, 0];
   }
 }
 
 export class TrafficMeter {
-  readonly #readBytes: () => number;
-  #totals: readonly number[] = [];
+  readonly #readBytes: TrafficSensor;
+  #readings: readonly Reading[] = [];
 
-  constructor(readBytes: () => number = machineTraffic) {
+  constructor(readBytes: TrafficSensor = machineTraffic) {
     this.#readBytes = readBytes;
   }
 
   /**
-   * Call it once a second. It reads nothing unless `isWanted`.
-   * @returns the bytes in each of the last seconds on average; undefined until there are two readings
+   * Call it once a second. The measurement begins with a late ping, because the line may have been
+   * faster before that. It ends when no ping has been late for `line.windowSeconds`.
+   * @param isLate whether the log server of another machine answers late now
+   * @returns the rates of each direction; undefined until a second ping is late
    */
-  measure(isWanted: boolean): number | undefined {
-    this.#totals = isWanted ? [...this.#totals.slice(-link.trafficSeconds), this.#readBytes()] : [];
-    const seconds = this.#totals.length - 1;
-    return seconds > 0
-      ? Math.round((this.#totals[seconds] - this.#totals[0]) / seconds)
-      : undefined;
+  measure(isLate: boolean, atMs: number): TrafficRates[] | undefined {
+    const kept = this.#readings.slice(-line.windowSeconds);
+    const isWanted = isLate || kept.some(one => one.isLate);
+    this.#readings = isWanted ? [...kept, { atMs, totals: this.#readBytes(), isLate }] : [];
+    if (!this.#readings.slice(1).some(one => one.isLate)) return undefined;
+    return this.#readings[0].totals.map((_, direction) => ratesOf(this.#readings, direction));
   }
+}
+
+function ratesOf(readings: readonly Reading[], direction: number): TrafficRates {
+  const rates = readings.slice(1).map(({ totals, atMs }, at) => {
+    const bytes = totals[direction] - readings[at].totals[direction];
+    return Math.round((1000 * bytes) / Math.max(1, atMs - readings[at].atMs));
+  });
+  // A late ping may be noticed only in the second after the burst that has delayed it.
+  const lateRates = rates.flatMap((rate, at) =>
+    readings[at + 1].isLate ? Math.max(rate, rates[at - 1] ?? 0) : [],
+  );
+  return { usual: median(rates), peak: Math.max(...rates), whileLate: median(lateRates) };
+}
+
+function median(values: readonly number[]): number {
+  return values.toSorted((a, b) => a - b)[values.length >> 1];
 }

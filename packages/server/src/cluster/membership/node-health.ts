@@ -13,6 +13,22 @@ export interface ThreadPace {
   readonly cpuMs: number;
 }
 
+/** The late answers of one other machine's log server in the last 30 s. */
+export interface LatePings {
+  readonly count: number;
+  /** Late pings in a row count as one stall. An outage causes one stall, and packet loss many. */
+  readonly stalls: number;
+}
+
+/** A machine's traffic in one direction during the last 30 s, in bytes a second. */
+export interface TrafficRates {
+  /** The median of all seconds. */
+  readonly usual: number;
+  readonly peak: number;
+  /** The median of the seconds in which a ping was late. */
+  readonly whileLate: number;
+}
+
 export interface NodeHealth {
   /** The name of the log server on the node's machine; absent if there is none. */
   readonly server?: string | undefined;
@@ -31,10 +47,17 @@ export interface NodeHealth {
   readonly unlinked: readonly string[];
   /** The nodes whose log servers often answer this node late, or not at all. */
   readonly lagging: readonly string[];
-  /** The bytes that the machine sends and receives in a second. It is measured only while a node lags. */
-  readonly trafficBytes?: number | undefined;
+  /** The late pings by the name of the other node. Versions up to 0.6.0 do not report them. */
+  readonly latePings?: Readonly<Record<string, LatePings>> | undefined;
+  /** The machine's traffic in each direction. It is measured only after a late ping. */
+  readonly traffic?: readonly TrafficRates[] | undefined;
   /** The nodes that are away for the second time in a short while, or have just been. */
   readonly unsteady: readonly string[];
+}
+
+/** The measurements of a node that is running and has joined. */
+export interface NodeSample extends NodeHealth {
+  readonly node: string;
 }
 
 /** What the main thread knows of the node's door threads. */
@@ -57,6 +80,9 @@ export const healthSchema: z.ZodType<NodeHealth> = z.object({
   hungThread: z.string().optional(),
   unlinked: z.array(z.string()),
   lagging: z.array(z.string()),
-  trafficBytes: z.number().optional(),
+  latePings: z.record(z.string(), z.object({ count: z.number(), stalls: z.number() })).optional(),
+  traffic: z
+    .array(z.object({ usual: z.number(), peak: z.number(), whileLate: z.number() }))
+    .optional(),
   unsteady: z.array(z.string()),
 });

@@ -67,7 +67,7 @@ export class HealthWatch {
     this.#homes = homes;
     this.disk = new DiskCheck(sensors?.disk ?? diskOf(parts.dataDir), parts.clock);
     this.meter = new EventLoopLagMeter(parts.clock, sensors?.readCpuMs);
-    this.#traffic = new TrafficMeter(sensors?.readTrafficBytes);
+    this.#traffic = new TrafficMeter(sensors && (() => [sensors.readTrafficBytes()]));
   }
 
   /** Says why a sick machine is not set aside, or how far a probation is; null if neither applies. */
@@ -94,7 +94,8 @@ export class HealthWatch {
     const known = [roomBytes, this.disk.space?.freeBytes].filter(bytes => bytes !== undefined);
     if (role !== 'starting') this.#history.note(this.#parts.peers.reports, servers, server?.name);
     this.#warnOfDisk(roomBytes);
-    const { lagging, unsteady } = this.#history;
+    const { lagging, latePings, unsteady } = this.#history;
+    const isLate = servers.some(one => one !== server && one.error === null && one.isLate);
     this.health = {
       server: server?.name,
       isServerDown: server !== undefined && server.error !== null,
@@ -105,7 +106,8 @@ export class HealthWatch {
       hungThread: doors?.hungThread,
       unlinked: [...new Set(views.flatMap(home => home.unlinkedNode ?? []))],
       lagging,
-      trafficBytes: this.#traffic.measure(lagging.length > 0),
+      latePings,
+      traffic: this.#traffic.measure(isLate, this.#parts.clock.monotonicMs()),
       unsteady,
     };
   }
