@@ -2,6 +2,16 @@
  * The part of a connection that splits incoming bytes into packets and passes them to the handlers.
  * It pauses for pending hooks, rate limits, the disk, and other clients' turns. Like `SendingSide`,
  * it is a base class of `Connection`.
+ *
+ *     idle ⇄ reading ⇄ held, by a promise (`#hold`) or a timer (`#pauseUntil`)
+ *
+ * - An idle connection has no unread bytes, and has given its reader back to the pool.
+ * - Packets are handled in order. Only acknowledgements pass a packet that waits for room (`Lookahead`),
+ *   and only a buffered DISCONNECT is handled once the connection is closing.
+ * - A held connection has detached its unread bytes, because the transport reuses its buffer.
+ * - The memory budget counts the bytes that have arrived, never a size that a packet announces.
+ *
+ * See docs/internals/hot-path.md and docs/adr/0003-synchronous-hot-path.md.
  */
 
 import { type FrameReader, PacketType, ProtocolError, ReasonCode } from '@godwit/protocol';

@@ -2,6 +2,16 @@
  * Divides a broker's memory. Data that clients make the broker hold shares one pool, and asks here
  * before it grows. Buffers bound themselves and count against the pool, and caches live in its free
  * part. Sizes are calculated, not measured, so an answer does not depend on the garbage collector.
+ *
+ * As the pool fills, each kind of data passes through these states (`roomBytes`):
+ *
+ *     anyone may grow ⇄ only clients that hold little may grow ⇄ nobody may grow
+ *
+ * - A kind may hold a multiple of the free pool, so the largest kind is refused first.
+ * - Small holders of each kind have assured bytes, even in a full pool.
+ * - The budget evicts no data. A holder decides what a refusal means, and recovery never asks.
+ *
+ * See docs/adr/0035-memory-budget.md.
  */
 
 import {

@@ -2,6 +2,14 @@
  * One reader: a durable session without a client. New messages wait in the accept log. When too many
  * do, they move to the reader's backlog, so a reader that is far behind takes little memory and no
  * room from sessions. Messages in the backlog are always older than those in the accept log.
+ *
+ *     unsynced (`offered`) → in the accept log (`arrived`) → perhaps in the backlog → `done`
+ *
+ * - A message can be read only once it is durable, and its number never changes.
+ * - Reading frees nothing. After `again` or a crash, every message above `doneUpTo` comes again.
+ * - The accept log releases a moved message only after the backlog has stored it.
+ *
+ * See docs/internals/flows.md and docs/adr/0011-flows.md.
  */
 import type { Stream } from '@godwit/storage';
 import type { Durability } from '../durable/durability.ts';

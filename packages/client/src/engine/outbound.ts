@@ -1,6 +1,17 @@
 /**
  * The ordered log of published messages: first those in flight, then the unsent ones. A message
  * gets its packet identifier when it is sent. It stays across reconnects until its exchange ends.
+ *
+ *     waiting for room → queued → in the window (QoS 1 and 2) or being written (QoS 0) → settled
+ *
+ * A reconnect moves the window's messages to `#toResend`, or back to the queue if the session is lost.
+ * A refused message that may be tried again is postponed, and later returns to the front of the queue.
+ *
+ * - A message is in at most one line (`#move`), and is settled once (`#settle`).
+ * - Resent messages go before queued ones. Nothing is resent merely because its answer is late.
+ * - The window never exceeds the server's Receive Maximum.
+ *
+ * See docs/internals/client.md and docs/adr/0034-stall-before-loss.md.
  */
 
 import {
