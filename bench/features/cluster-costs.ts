@@ -2,7 +2,9 @@
  * What a fleet costs on three machines, beside a single broker, the MQTT of three synced NATS servers,
  * and bare appends to their logs. It needs Linux's network namespaces.
  *
- *     npm run bench -- cluster-costs [single | HOMES | nats | appends]… [--baseline FOLDER]
+ *     npm run bench -- cluster-costs [single | HOMES | nats | appends]… [--baseline FOLDER] [--habits]
+ *
+ * With `--habits`, the rows are the ways in which devices send, at 1,000 messages a second.
  */
 import { appendFileSync, readFileSync } from 'node:fs';
 import { loadavg } from 'node:os';
@@ -14,6 +16,7 @@ import { runIsolated } from '../../test/system/cluster/isolated.ts';
 import type { Service } from '../../test/system/cluster/machine.ts';
 import { Site, until } from '../../test/system/cluster/site.ts';
 import { ClusterLoad } from '../support/fleet/cluster-load.ts';
+import { habits } from '../support/fleet/habits.ts';
 import { commandIn, installedCommand } from '../support/installed.ts';
 import { median, shortNumber, table } from '../support/report.ts';
 
@@ -85,11 +88,22 @@ async function measureFleet(
   const load = await ClusterLoad.connect(hosts, isGodwit);
   const rates = isGodwit ? [5000, 1000, 30] : [1000, 30];
   const rows: Row[] = [
-    ...rates.map((rate): Row => [`${rate} readings/s`, rate, turn => load.reading(turn)]),
+    ...rates.map(
+      (rate): Row => [
+        `${rate} readings/s`,
+        rate,
+        turn => load.message(turn, habits['one reading']),
+      ],
+    ),
     ['8 visits/s', 8, turn => load.visit(turn)],
     ['at rest', 0, async () => {}],
   ];
-  await printRows(site, rows, () => until('all readings arrive', () => load.undelivered <= 0));
+  const habitRows = Object.entries(habits).map(
+    ([title, habit]): Row => [title, 1000, turn => load.message(turn, habit)],
+  );
+  await printRows(site, values.habits ? habitRows : rows, () =>
+    until('all readings arrive', () => load.undelivered <= 0),
+  );
 }
 
 /** Three logs each get the readings of 20 ms as one record, which stores 1,000 readings a second once. */
@@ -142,7 +156,11 @@ async function run(site: Site, kind: string): Promise<void> {
 
 const { values, positionals } = parseArgs({
   allowPositionals: true,
-  options: { baseline: { type: 'string' }, isolated: { type: 'boolean' } },
+  options: {
+    baseline: { type: 'string' },
+    habits: { type: 'boolean' },
+    isolated: { type: 'boolean' },
+  },
 });
 if (values.isolated) {
   const site = await Site.create();
@@ -163,7 +181,7 @@ for (const kind of positionals.length > 0
   for (const program of /nats|appends/.test(kind) ? [programs[0]] : programs) {
     console.log(`\n${kind}${program === programs[0] ? '' : ', baseline'}`);
     process.env.TEST_COMMAND = program;
-    const args = ['--isolated', kind];
+    const args = ['--isolated', kind, ...(values.habits ? ['--habits'] : [])];
     const code = await runIsolated(import.meta.filename, args, text => process.stdout.write(text));
     if (code !== 0) process.exitCode = 1;
   }

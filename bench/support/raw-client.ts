@@ -22,7 +22,8 @@ export class RawClient {
     socket.on('data', chunk => {
       reader.push(chunk);
       while (reader.next()) {
-        if (reader.header >> 4 === PacketType.publish) this.#acknowledge(reader);
+        const hasQos = (reader.header & 0b0110) !== 0;
+        if (reader.header >> 4 === PacketType.publish && hasQos) this.#acknowledge(reader);
         this.#onPacket(reader.header >> 4);
       }
       if (this.#acknowledgementsEnd === 0) return;

@@ -1,10 +1,11 @@
 /**
- * What a stored reading of a connected fleet costs, beside Mosquitto and beside NATS with syncs.
- * The devices send with QoS 1 at random times, and a backend with a persistent session gets all
- * readings. The brokers take turns. With a baseline, a second table has the rates of clients that wait
- * for their answers, alone and beside the fleet.
+ * What a stored message of a connected fleet costs. The devices send at random times, a backend with
+ * a persistent session gets all messages, and the brokers take turns. Each part prints a table:
+ * - `mix`: a mix of habits, beside Mosquitto and beside NATS with syncs;
+ * - `habits`: the CPU time for each habit, beside Mosquitto;
+ * - `waiting`: the rates of clients that wait for their answers, beside those of a baseline.
  *
- *     npm run bench -- connected-fleet [--rounds 5] [--baseline FOLDER] [--quick]
+ *     npm run bench -- connected-fleet [mix | habits | waiting]… [--rounds 5] [--baseline FOLDER] [--quick]
  */
 import type { Socket } from 'node:net';
 import { parseArgs } from 'node:util';
@@ -13,6 +14,7 @@ import { startMosquitto } from '@godwit/testkit/mosquitto';
 import { connectAsync, type MqttClient } from 'mqtt';
 import { storingSettings } from '../../support/fleet/beside-mosquitto.ts';
 import { FleetBroker } from '../../support/fleet/fleet-broker.ts';
+import { type Habit, habits } from '../../support/fleet/habits.ts';
 import { type ReadingCosts, Readings } from '../../support/fleet/readings.ts';
 import { commandIn, installedCommand } from '../../support/installed.ts';
 import { loadCore, pinned, pinThisProcess, serverCore } from '../../support/pinning.ts';
@@ -20,13 +22,18 @@ import { median, shortNumber, table } from '../../support/report.ts';
 import { saveTable } from '../../support/results.ts';
 import { startSyncedNats } from '../../support/synced-nats.ts';
 
-const { values } = parseArgs({
+const { values, positionals } = parseArgs({
+  allowPositionals: true,
   options: {
     rounds: { type: 'string', default: '5' },
     baseline: { type: 'string' },
     quick: { type: 'boolean', default: false },
   },
 });
+const allParts = ['mix', 'habits', ...(values.baseline === undefined ? [] : ['waiting'])];
+const parts = positionals.length > 0 ? positionals : allParts;
+if (!parts.every(part => allParts.includes(part)))
+  throw new Error(`expected mix, habits, or waiting with --baseline; got ${parts.join(' ')}`);
 const rate = 2000;
 const [rounds, roundMs, warmUpMs, loopMs, deviceCount] = values.quick
   ? [1, 100, 100, 50, 200]
@@ -48,12 +55,21 @@ async function loopsOn(port: number): Promise<Record<string, () => Promise<unkno
   const [asker, asked] = [await lasting('asker', 'answers'), await lasting('asked', 'requests')];
   asked.on('message', () => asked.publish('answers', 'x', { qos: 1 }));
   const store = (qos: 1 | 2): Promise<unknown> => asker.publishAsync('stored', 'x', { qos });
+  const pool: MqttClient[] = [];
+  while (pool.length < deviceCount / 4) pool.push(await lasting(`pool-${pool.length}`, 'nothing'));
+  let turn = 0;
+  const work = async (): Promise<void> => {
+    for (let left = 10; left > 0; left -= 1)
+      await pool[turn++ % pool.length].publishAsync('stored', 'x', { qos: 1 });
+  };
   return {
     'one message at a time': () => store(1),
     'a window of 20': () => Promise.all(Array.from({ length: 20 }, () => store(1))),
     'one message at a time, QoS 2': () => store(2),
     'a request and its answer': () =>
       new Promise(answered => asker.once('message', answered).publish('requests', 'x', { qos: 1 })),
+    'eight workers on a pool, ten messages each': () =>
+      Promise.all(Array.from({ length: 8 }, work)),
   };
 }
 
@@ -72,35 +88,58 @@ for (const broker of ours) await broker.start();
 const settings = storingSettings(folder);
 const peers = [
   stack.use(await startMosquitto({ settings, under: pinned(serverCore, []) })),
-  stack.adopt(await startSyncedNats(folder), one => one.stop()),
+  ...(parts.includes('mix') ? [stack.adopt(await startSyncedNats(folder), one => one.stop())] : []),
 ];
 pinThisProcess(loadCore);
 const sides: Readings[] = [];
 for (const broker of [...ours, ...peers])
   sides.push(stack.use(await Readings.on(broker, deviceCount)));
 for (const [at, side] of sides.entries())
-  await side.run(rate, readingsIn(at < ours.length ? warmUpMs : roundMs));
+  await side.run(rate, readingsIn(at < ours.length ? warmUpMs : roundMs), habits.mix);
 
-const costs = sides.map((): ReadingCosts[] => []);
-for (let round = 0; round < rounds; round += 1) {
-  for (const [at, side] of sides.entries())
-    costs[at].push(await side.run(rate, readingsIn(roundMs)));
+/** Lets the first `count` brokers take turns. @returns the rounds of each */
+async function costsOf(habit: Habit, count: number): Promise<ReadingCosts[][]> {
+  const costs = sides.slice(0, count).map((): ReadingCosts[] => []);
+  for (let round = 0; round < rounds; round += 1) {
+    for (const [at, all] of costs.entries())
+      all.push(await sides[at].run(rate, readingsIn(roundMs), habit));
+  }
+  return costs;
 }
+
 const titles: Record<keyof ReadingCosts, string> = {
-  cpuUs: 'CPU time for a reading, µs',
-  writes: 'write calls for a reading',
+  cpuUs: 'CPU time for a message, µs',
+  writes: 'write calls for a message',
   medianMs: 'PUBACK, median, ms',
   slowMs: 'PUBACK, 99th percentile, ms',
-  rate: 'readings a second',
+  rate: 'messages a second',
 };
 const names = ['Godwit', ...baselines.map(() => 'Baseline')];
-const rows = (Object.keys(titles) as (keyof ReadingCosts)[]).map(key => [
-  titles[key],
-  ...costs.map(all => shortNumber(median(all.map(one => one[key])))),
-]);
-saveTable([['', ...names, 'Mosquitto (t), without a sync', 'NATS'], ...rows], 'connected-fleet');
+if (parts.includes('mix')) {
+  const costs = await costsOf(habits.mix, sides.length);
+  const rows = (Object.keys(titles) as (keyof ReadingCosts)[]).map(key => [
+    titles[key],
+    ...costs.map(all => shortNumber(median(all.map(one => one[key])))),
+  ]);
+  saveTable([['', ...names, 'Mosquitto (t), without a sync', 'NATS'], ...rows], 'connected-fleet');
+}
 
-if (baselines.length > 0) {
+if (parts.includes('habits')) {
+  const rows: string[][] = [];
+  for (const [title, habit] of Object.entries(habits)) {
+    if (habit === habits.mix) continue;
+    const costs = await costsOf(habit, ours.length + 1);
+    const cpuUs = costs.map(all => median(all.map(one => one.cpuUs)));
+    rows.push([title, ...cpuUs.map(us => shortNumber(us)), (cpuUs[0] / cpuUs.at(-1)!).toFixed(1)]);
+  }
+  console.log();
+  saveTable(
+    [['CPU time for a message, µs', ...names, 'Mosquitto (t)', 'Ratio'], ...rows],
+    'fleet-habits',
+  );
+}
+
+if (parts.includes('waiting')) {
   const loops = await Promise.all(ours.map(({ port }) => loopsOn(port)));
   const rateRows: string[][] = [];
   for (const title of Object.keys(loops[0])) {
@@ -109,7 +148,7 @@ if (baselines.length > 0) {
       // The rounds below 0 are for the JIT compiler. Each version goes first in every other round.
       for (let round = -rounds; round < 3 * rounds; round += 1) {
         for (const at of round % 2 === 0 ? [0, 1] : [1, 0]) {
-          const fleet = hasFleet && sides[at].run(rate, readingsIn(loopMs));
+          const fleet = hasFleet && sides[at].run(rate, readingsIn(loopMs), habits['one reading']);
           const [steady] = await Promise.all([rateOf(loops[at][title]), fleet]);
           if (round >= 0) rates[at].push(steady);
         }

@@ -1,6 +1,7 @@
 /** An ordinary fleet of MQTT.js clients, spread over several hosts: devices, visitors and backends. */
 import { connect } from 'node:net';
 import { MqttClient } from 'mqtt';
+import type { Habit } from './habits.ts';
 
 const deviceCount = 500;
 const backendCount = 12;
@@ -31,9 +32,13 @@ export class ClusterLoad {
     return load;
   }
 
-  /** Sends a connected device's reading. Resolves at its PUBACK. */
-  reading(turn: number): Promise<unknown> {
-    return this.#send(this.#devices[turn % deviceCount], turn % deviceCount);
+  /** Sends a connected device's message. Resolves at its PUBACK, if it gets one. */
+  message(turn: number, habit: Habit): Promise<unknown> {
+    const { device, isState } = habit(turn, deviceCount);
+    const number = device % deviceCount;
+    const client = this.#devices[number];
+    if (isState) return client.publishAsync(`states/${number}`, payload, { retain: true });
+    return this.#send(client, number);
   }
 
   /** Lets a device resume its session, subscribe again, send a reading, retain its state and leave. */

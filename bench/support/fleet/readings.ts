@@ -7,6 +7,7 @@ import { processUsage } from '@godwit/bench';
 import { encodePacket, PacketType } from '@godwit/protocol';
 import { until } from '@godwit/testkit';
 import { RawClient } from '../raw-client.ts';
+import type { Habit } from './habits.ts';
 
 export interface ReadBroker {
   readonly pid: number;
@@ -28,10 +29,15 @@ export interface ReadingCosts {
 
 interface Device {
   readonly socket: Socket;
-  readonly reading: Uint8Array;
-  /** When the unanswered reading was sent; 0 if there is none. */
-  sentMs: number;
+  readonly topic: string;
+  /** When each unanswered reading was sent, oldest first. */
+  readonly sentMs: number[];
 }
+
+const payload = Buffer.alloc(100, 'x');
+const pubackBytes = 4;
+/** The fleet pauses while this many readings are unanswered, which bounds a slow broker's backlog. */
+const unansweredMax = 2000;
 
 function writeCalls(pid: number): number {
   return Number(/syscw: (\d+)/.exec(readFileSync(`/proc/${pid}/io`, 'latin1'))![1]);
@@ -61,27 +67,34 @@ export class Readings {
   }
 
   /** Sends `count` readings at random times, `rate` a second, and waits until the backend has them. */
-  async run(rate: number, count: number): Promise<ReadingCosts> {
+  async run(rate: number, count: number, habit: Habit): Promise<ReadingCosts> {
     const { pid } = this.#broker;
     const [sinceUs, sinceWrites] = [processUsage(pid).cpuUs, writeCalls(pid)];
     const sinceMs = performance.now();
     this.#waitsMs = [];
+    let readings = 0;
     for (let left = count, dueMs = sinceMs; left > 0; left -= 1) {
-      const device = this.#devices[this.#sent++ % this.#devices.length];
+      const { device, isState = false } = habit(this.#sent++, this.#devices.length);
+      const { socket, topic, sentMs } = this.#devices[device % this.#devices.length];
+      const packetId = isState ? 0 : 1 + (this.#sent % 65_535);
+      const flags = { packetId, qos: isState ? 0 : 1, retain: isState, dup: false } as const;
+      const packet = encodePacket({ type: PacketType.publish, topic, payload, ...flags }, 4)!;
       // A timer would send the readings of each millisecond together.
-      while (performance.now() < dueMs || device.sentMs > 0) await setImmediate();
-      device.sentMs = performance.now();
-      device.socket.write(device.reading);
+      while (performance.now() < dueMs || readings - this.#waitsMs.length >= unansweredMax)
+        await setImmediate();
+      if (!isState) sentMs.push(performance.now());
+      readings += flags.qos;
+      socket.write(packet);
       dueMs -= (1000 * Math.log(1 - Math.random())) / rate;
     }
-    await until(() => this.#waitsMs.length === count && this.#delivered >= this.#sent);
+    await until(() => this.#waitsMs.length === readings && this.#delivered >= this.#sent);
     const waitsMs = this.#waitsMs.sort((a, b) => a - b);
     return {
       rate: (1000 * count) / (performance.now() - sinceMs),
       cpuUs: (processUsage(pid).cpuUs - sinceUs) / count,
       writes: (writeCalls(pid) - sinceWrites) / count,
-      medianMs: waitsMs[Math.floor(0.5 * count)],
-      slowMs: waitsMs[Math.floor(0.99 * count)],
+      medianMs: waitsMs[Math.floor(0.5 * readings)],
+      slowMs: waitsMs[Math.floor(0.99 * readings)],
     };
   }
 
@@ -95,13 +108,11 @@ export class Readings {
     const login = { protocolVersion: 4, clientId, cleanStart: true, keepAlive: 0 } as const;
     socket.write(encodePacket({ type: PacketType.connect, ...login }, 4)!);
     await once(socket, 'data');
-    const message = { topic: `devices/${clientId}/reading`, payload: Buffer.alloc(100, 'x') };
-    const flags = { packetId: 1, qos: 1, retain: false, dup: false } as const;
-    const reading = encodePacket({ type: PacketType.publish, ...message, ...flags }, 4)!;
-    const device = { socket, reading, sentMs: 0 };
-    socket.on('data', () => {
-      this.#waitsMs.push(performance.now() - device.sentMs);
-      device.sentMs = 0;
+    const device: Device = { socket, topic: `devices/${clientId}/reading`, sentMs: [] };
+    let bytes = 0;
+    socket.on('data', ({ length }) => {
+      for (bytes += length; bytes >= pubackBytes; bytes -= pubackBytes)
+        this.#waitsMs.push(performance.now() - device.sentMs.shift()!);
     });
     this.#devices.push(device);
   }
