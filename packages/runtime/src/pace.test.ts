@@ -34,3 +34,19 @@ test('even a large crowd is forgotten after two waits that nobody has joined', (
   pace.begin(40, 0);
   assert.equal(pace.delayMs(40), 0);
 });
+
+test('waits that end in silence suspend the pace for longer and longer, and useful ones undo that', () => {
+  const pace = new Pace(3);
+  let nowMs = 0;
+  const suspendedIntervals = (silenceMs: number): number => {
+    pace.waited(nowMs - 3, nowMs - silenceMs, nowMs);
+    for (let count = 0; ; count += 1, nowMs += 3) {
+      pace.begin(nowMs, 6);
+      if (pace.delayMs(nowMs) > 0) return count;
+    }
+  };
+  assert.deepEqual([0, 1].map(suspendedIntervals), [0, 0]);
+  const growing = Array<number>(13).fill(1.1).map(suspendedIntervals);
+  assert.deepEqual(growing, [0, 0, 0, 0, 0, 1, 2, 4, 8, 16, 32, 64, 64]);
+  assert.deepEqual([1, 2, 1, 1, 2].map(suspendedIntervals), [0, 16, 0, 0, 0]);
+});

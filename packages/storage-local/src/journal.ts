@@ -79,6 +79,12 @@ export class Journal {
   readonly #pace: Pace | null;
   /** Starts the batch that waits for its pace; null if no batch waits. */
   #paceTimer: Timer | null = null;
+  /** The monotonic time after which the next batch must not wait for the pace. */
+  #dueMs = Number.POSITIVE_INFINITY;
+  /** The monotonic time at which the last batch ended. */
+  #endedMs = 0;
+  /** The monotonic time of the last {@link kickForEntry} while a batch was free to wait. */
+  #joinedMs = 0;
   /** A write of the next batch must not wait for the pace. */
   #isUrgent = false;
   /** The entries that {@link kickForEntry} has announced for the next batch. */
@@ -131,6 +137,7 @@ export class Journal {
   kickForEntry(): void {
     if (this.#pacedEntries > 0 || this.#hasPacedInFlight) this.#siblings += 1;
     this.#pacedEntries += 1;
+    if (!this.#isUrgent) this.#joinedMs = this.#clock.monotonicMs();
     this.kickPaced();
   }
 
@@ -150,13 +157,30 @@ export class Journal {
     this.#beginAfterInput();
   }
 
+  /** Lets the entries so far wait for the pace for at most `withinMs` from now. */
+  limitPace(withinMs: number): void {
+    if (this.#pacedEntries === 0) return;
+    const nowMs = this.#clock.monotonicMs();
+    if (nowMs + withinMs >= this.#dueMs) return;
+    this.#dueMs = nowMs + withinMs;
+    if (this.#paceTimer === null || this.#pace!.delayMs(nowMs) <= withinMs) return;
+    this.#paceTimer.cancel();
+    this.#beginAfter(withinMs);
+  }
+
   /** Sets a timer for the next batch. @returns false, and sets none, if the batch need not wait */
   #waitForPace(): boolean {
     if (this.#isUrgent || this.#pace === null) return false;
-    const delayMs = this.#pace.delayMs(this.#clock.monotonicMs());
-    if (delayMs === 0) return false;
+    const nowMs = this.#clock.monotonicMs();
+    const delayMs = Math.min(this.#pace.delayMs(nowMs), Math.floor(this.#dueMs - nowMs));
+    if (delayMs > 0) this.#beginAfter(delayMs);
+    return delayMs > 0;
+  }
+
+  #beginAfter(delayMs: number): void {
     const begin = (): void => {
       this.#paceTimer = null;
+      this.#pace!.waited(this.#endedMs, this.#joinedMs, this.#clock.monotonicMs());
       this.#stats.pacedBatches += 1;
       this.#begin();
     };
@@ -165,7 +189,6 @@ export class Journal {
       this.#clock === systemClock
         ? afterRealTime(delayMs, begin)
         : this.#clock.after(delayMs, begin);
-    return true;
   }
 
   #beginAfterInput(): void {
@@ -300,6 +323,7 @@ export class Journal {
       if (this.#error === null) this.#events.onFailure(error);
     }
     this.#batchSinceMs = null;
+    this.#endedMs = this.#clock.monotonicMs();
     this.#hasPacedInFlight = false;
     if (isWritten && this.#error === null) this.#finish();
     if (this.#error === null && this.#lanes.some(lane => lane.waiting)) {
@@ -324,6 +348,7 @@ export class Journal {
     this.#hasPacedInFlight = this.#pacedEntries > 0;
     this.#pacedEntries = 0;
     this.#siblings = 0;
+    this.#dueMs = Number.POSITIVE_INFINITY;
     this.#isUrgent = false;
     for (const lane of this.#lanes) lane.take(nowMs);
     let all: Promise<unknown> | null = null;

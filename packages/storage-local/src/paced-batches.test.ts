@@ -76,6 +76,25 @@ for (const [name, [write, endsWait]] of Object.entries(writes)) {
   });
 }
 
+test('a limit shortens the wait of one batch, and never lengthens it', async () => {
+  const world = await afterBatchOf(5);
+  const { engine, clock } = world;
+  for (const [limitsMs, waitMs] of [
+    [[4, 9], 4],
+    [[], paceMs],
+    [[9, 4], 4],
+    [[50], paceMs],
+  ] as const) {
+    const [sinceMs, before] = [clock.monotonicMs(), world.accepted];
+    // No entry waits yet, so this limit has no effect.
+    engine.accepts.skipPace!(1);
+    offerPaced(engine, 5);
+    for (const limitMs of limitsMs) engine.accepts.skipPace!(limitMs);
+    assert.ok(await clock.advanceUntil(() => world.accepted > before, 1000));
+    assert.equal(clock.monotonicMs() - sinceMs, waitMs);
+  }
+});
+
 test('an urgent write during a batch hurries the next batch, and no later one', async () => {
   const world = await afterBatchOf(1);
   const { engine, clock } = world;

@@ -80,8 +80,11 @@ export interface AcceptLog {
   /** Starts syncing the entries that were offered with `canWait`. */
   flush?(): void;
 
-  /** Ends the wait of the entries that were offered with `canPace`. It causes no further write. */
-  skipPace?(): void;
+  /**
+   * Ends the wait of the entries that were offered with `canPace`. It causes no further write.
+   * @param withinMs the wait may go on for at most this many milliseconds; 0 by default
+   */
+  skipPace?(withinMs?: number): void;
 
   /**
    * Calls `listener` once per batch, when all entries up to position `upTo` are durable. It is

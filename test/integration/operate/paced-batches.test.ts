@@ -31,9 +31,10 @@ class Fleet {
   readonly waitsMs: number[] = [];
   readonly #network = new MemoryNetwork(this.clock.defer);
   readonly #devices: RawClient[] = [];
+  #packetId = 0;
 
   static async start(
-    delays: { paceMs: number; syncIntervalMs?: number },
+    delays: { paceMs: number; syncIntervalMs?: number; syncsEachEntry?: boolean },
     given: BrokerOptions = {},
   ): Promise<Fleet> {
     const fleet = new Fleet();
@@ -102,6 +103,26 @@ class Fleet {
     return this.engine.stats.batches - before;
   }
 
+  sleep(ms: number): Promise<void> {
+    return new Promise(go => this.clock.after(ms, go));
+  }
+
+  /** Calls `send` 2,000 times a second, at random times. @returns the number of batches */
+  async batchesAtRandom(send: Send, count: number): Promise<number> {
+    const [random, before] = [new SeededRandom(2), this.engine.stats.batches];
+    for (let number = 0; number < count; number += 1) {
+      send(number);
+      await this.clock.advance(-gapMs * Math.log(1 - random.uint32() / 2 ** 32));
+    }
+    return this.engine.stats.batches - before;
+  }
+
+  /** Sends a reading with QoS 1, and does not wait for its PUBACK. */
+  reading(client: RawClient, topic = 'stored/reading'): void {
+    this.#packetId += 1;
+    client.send(message(topic, { packetId: this.#packetId }));
+  }
+
   /** Repeats `step` for one round. @returns how often */
   async repeat(step: Step): Promise<number> {
     const endMs = this.clock.monotonicMs() + roundMs;
@@ -111,6 +132,7 @@ class Fleet {
   }
 }
 
+type Send = (number: number) => void;
 type Step = (count: number) => Promise<unknown>;
 
 /** Publishes with QoS 1, and waits for the PUBACK. */
@@ -125,6 +147,50 @@ async function received(client: RawClient): Promise<void> {
   client.send({ type: PacketType.puback, packetId, reasonCode: 0 });
 }
 
+const state = message('stored/state', { qos: 0, packetId: 0, retain: true });
+
+/** Subscribes to a filter with QoS 0. */
+async function listen(fleet: Fleet, client: RawClient, filter: string): Promise<void> {
+  const subscriptions = [{ filter, qos: 0 as QoS, ...options }];
+  client.send({ type: PacketType.subscribe, packetId: 1, subscriptions });
+  await fleet.run(client.expect({ type: PacketType.suback }));
+}
+
+/** Sends `count` messages at once, and waits for their PUBACKs. */
+async function burst(fleet: Fleet, client: RawClient, count: number): Promise<void> {
+  for (let left = count; left > 0; left -= 1) fleet.reading(client);
+  for (let left = count; left > 0; left -= 1) await client.expect({ type: PacketType.puback });
+}
+
+/** Each way of sending in which nobody waits for the disk. */
+const habits: Record<string, (fleet: Fleet) => Send | Promise<Send>> = {
+  'one reading': fleet => number => fleet.reading(fleet.device(number)),
+  'four values in a row': fleet => number => fleet.reading(fleet.device((number >> 2) % 50)),
+  '20 gateways'(fleet) {
+    const random = new SeededRandom(3);
+    return () => fleet.reading(fleet.device(random.int(0, 19)));
+  },
+  'retained states': fleet => number => fleet.device(number).send(state),
+  'readings and states': fleet => number =>
+    number % 4 > 0 ? fleet.reading(fleet.device(number)) : fleet.device(number).send(state),
+  async 'devices that get a command between their readings'(fleet) {
+    const sender = await fleet.connect('sender');
+    for (let at = 0; at < deviceCount; at += 1) await listen(fleet, fleet.device(at), `do/${at}`);
+    return number => {
+      fleet.reading(fleet.device(number));
+      sender.send(message(`do/${(number + 160) % deviceCount}`, { qos: 0, packetId: 0 }));
+    };
+  },
+  async 'a backend that gets the readings and sends commands'(fleet) {
+    const [backend, random] = [await fleet.connect('commander'), new SeededRandom(3)];
+    await listen(fleet, backend, 'stored/reading');
+    return number =>
+      random.chance(0.1)
+        ? fleet.reading(backend, 'stored/command')
+        : fleet.reading(fleet.device(number));
+  },
+};
+
 /** Each kind of client whose rate depends on how soon a write is durable. */
 const loops: Record<string, (fleet: Fleet) => Promise<Step>> = {
   async 'a publisher that waits for each PUBACK'(fleet) {
@@ -133,11 +199,7 @@ const loops: Record<string, (fleet: Fleet) => Promise<Step>> = {
   },
   async 'a publisher with a full window'(fleet) {
     const client = await fleet.connect('one');
-    return async () => {
-      for (let packetId = 1; packetId <= 10; packetId += 1)
-        client.send(message('stored/one', { packetId }));
-      for (let left = 10; left > 0; left -= 1) await client.expect({ type: PacketType.puback });
-    };
+    return () => burst(fleet, client, 10);
   },
   async 'a publisher with QoS 2'(fleet) {
     const client = await fleet.connect('one', 'nothing');
@@ -182,6 +244,20 @@ for (const [engine, syncIntervalMs] of Object.entries(engines)) {
   }
 }
 
+for (const [name, prepare] of Object.entries(habits)) {
+  for (const delays of [{ paceMs }, { paceMs: 20, syncsEachEntry: true }]) {
+    test(`batches keep a pace of ${delays.paceMs} ms: ${name}`, async () => {
+      const fleet = await Fleet.start(delays);
+      const send = await prepare(fleet);
+      // The broker first has to see each client send ahead, and a gateway's window grows only by chance.
+      await fleet.batchesAtRandom(send, name === '20 gateways' ? 6000 : 1200);
+      const batches = await fleet.batchesAtRandom(send, 800);
+      const intervalMs = name.includes('states') ? paceMs : delays.paceMs;
+      assert.ok(batches <= (1.5 * 800 * gapMs) / intervalMs, `${batches} batches`);
+    });
+  }
+}
+
 for (const [name, prepare] of Object.entries(loops)) {
   for (const hasCrowd of [false, true]) {
     test(`${name} keeps its rate ${hasCrowd ? 'beside a crowd' : 'alone'}`, async () => {
@@ -212,10 +288,70 @@ test('devices that take turns are no crowd, and the end of a crowd is soon notic
   assert.ok(count >= roundMs / diskMs - 4 * paceMs, `${count} messages`);
 });
 
-test('messages whose publishers do not wait for the disk are written as soon as ever', async () => {
-  const retained = await Fleet.start({ paceMs });
-  await retained.batchesOf({ qos: 0, packetId: 0, retain: true });
-  assert.equal(retained.engine.stats.pacedBatches, 0);
+/** Clients that wait less obviously, and whether they are tried beside a crowd. */
+const hiddenLoops: Record<string, [(fleet: Fleet) => Promise<() => Promise<number>>, boolean]> = {
+  'a publisher that is 10 ms away': [
+    async fleet => {
+      const client = await fleet.connect('one');
+      return () => fleet.repeat(() => burst(fleet, client, 1).then(() => fleet.sleep(10)));
+    },
+    true,
+  ],
+  'a publisher that has had a larger window': [
+    async fleet => {
+      const client = await fleet.connect('one');
+      await fleet.run(burst(fleet, client, 10));
+      return () => fleet.repeat(() => burst(fleet, client, 1));
+    },
+    true,
+  ],
+  'a set of workers that take turns over a pool of connections': [
+    async fleet => {
+      const pool: RawClient[] = [];
+      while (pool.length < 500) pool.push(await fleet.connect(`p${pool.length}`));
+      let turn = 0;
+      const work = () => fleet.repeat(() => published(pool[turn++ % pool.length], 'stored/turn'));
+      return async () => Math.min(...(await Promise.all(Array.from({ length: 4 }, work))));
+    },
+    false,
+  ],
+};
+
+for (const [name, [prepare, hasCrowd]] of Object.entries(hiddenLoops)) {
+  test(`${name} has its rate after one round`, async () => {
+    const counts: number[] = [];
+    for (const delays of [{ paceMs: 0 }, { paceMs }]) {
+      const fleet = await Fleet.start(delays);
+      const loop = await prepare(fleet);
+      const round = () => fleet.run(Promise.all([loop(), hasCrowd && fleet.crowd()]));
+      await round();
+      counts.push((await round())[0]);
+    }
+    assert.ok(counts[0] > 15 && counts[1] >= 0.95 * counts[0], counts.join(' against '));
+  });
+}
+
+test('in a cluster, the write of a retained state begins within 5 ms, or at once without a crowd', async () => {
+  const fleet = await Fleet.start({ paceMs: 20, syncsEachEntry: true });
+  const [device, next] = [await fleet.connect('one'), await fleet.connect('next')];
+  const { clock } = fleet;
+  /** The log keeps its order, so the state is written when a later reading is acknowledged. */
+  const waitMs = async (witness: RawClient): Promise<number> => {
+    const sinceMs = clock.monotonicMs();
+    device.send(state);
+    await published(witness, 'stored/witness');
+    return clock.monotonicMs() - sinceMs;
+  };
+  assert.ok((await fleet.run(waitMs(next))) <= 2 * diskMs);
+  const witnesses: RawClient[] = [];
+  while (witnesses.length < 20) witnesses.push(await fleet.connect(`w${witnesses.length}`));
+  const waits = witnesses.map((one, at) => fleet.sleep(10 + at * 4.2).then(() => waitMs(one)));
+  const [waitsMs] = await fleet.run(Promise.all([Promise.all(waits), fleet.crowd()]));
+  const longestMs = Math.max(...waitsMs);
+  assert.ok(longestMs > 3 && longestMs <= 5, `${longestMs} ms`);
+});
+
+test('messages that are acknowledged from memory are written as soon as ever', async () => {
   const unsynced = await Fleet.start({ paceMs }, { ack: 'memory' });
   await unsynced.batchesOf();
   assert.equal(unsynced.engine.stats.pacedBatches, 0);

@@ -36,15 +36,13 @@ import { checkSilence, watchSilence } from './keep-alive.ts';
 import { PermissionEnd } from './permission-end.ts';
 import { Phase } from './phase.ts';
 import { endWithFault } from './protocol-fault.ts';
+import { PublishHabit } from './publish-habit.ts';
 import { ReadingSide } from './reading-side.ts';
 import type { SiteLink } from './site-link.ts';
 import { SlowClient } from './slow-client.ts';
 
 export type ConnectionHandlers = ConnectionEvents<Connection>;
 export type PacketHandlers = Omit<ConnectionHandlers, 'onClosed'>;
-
-/** A client that publishes again within this time may have waited for its previous message. */
-const busyPublisherMs = 50;
 
 /** The connection of a session's client; null if the session has no outlet of this kind. */
 export function connectionOf(session: Session | undefined): Connection | null {
@@ -81,10 +79,6 @@ export class Connection extends ReadingSide implements StreamHandlers, Outlet {
   protected readonly handlers: ConnectionHandlers;
   /** Null until the outbox is full for the first time. */
   #slow: SlowClient | null;
-  /** Monotonic time of the last {@link notePublish}, in whole milliseconds. */
-  #publishedMs: number;
-  /** The value of `messagesOut` at the last {@link notePublish}. */
-  #messagesOutAtPublish: number;
 
   constructor(
     context: ConnectionContext,
@@ -117,8 +111,6 @@ export class Connection extends ReadingSide implements StreamHandlers, Outlet {
     this.#permissionEnd = null;
     this.handlers = handlers;
     this.#slow = null;
-    this.#publishedMs = -busyPublisherMs;
-    this.#messagesOutAtPublish = 0;
   }
 
   /** The access hooks of the client's listener. */
@@ -258,19 +250,10 @@ export class Connection extends ReadingSide implements StreamHandlers, Outlet {
     this.acknowledge(type, packetId, reasonCode);
   }
 
-  /**
-   * Notes a PUBLISH that may have to be stored.
-   * @returns false if a delay of the message could lower a rate: the client publishes in quick
-   *   succession, or has received a message that this one may answer
-   */
-  notePublish(): boolean {
-    const nowMs = Math.floor(this.context.clock.monotonicMs());
-    const isOccasional =
-      nowMs - this.#publishedMs >= busyPublisherMs &&
-      this.messagesOut === this.#messagesOutAtPublish;
-    this.#publishedMs = nowMs;
-    this.#messagesOutAtPublish = this.messagesOut;
-    return isOccasional;
+  /** Notes a PUBLISH that may have to be stored. @returns whether it may wait for the pace */
+  notePublish(qos: QoS): boolean {
+    this.habit ??= new PublishHabit(this.context.clock, this.messagesOut);
+    return this.habit.notePublish(qos, this.diskBacklog?.count ?? 0);
   }
 
   /** Counts an acknowledgement that waits for the disk. */
@@ -283,6 +266,7 @@ export class Connection extends ReadingSide implements StreamHandlers, Outlet {
   answerDeferred(type: AcknowledgementPacket['type'], packetId: number, reasonCode: number): void {
     if (this.session?.outlet !== this) return;
     this.diskBacklog!.remove();
+    this.habit?.noteAcknowledgement();
     this.answer(type, packetId, reasonCode);
   }
 

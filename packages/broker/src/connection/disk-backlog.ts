@@ -12,6 +12,10 @@ export class DiskBacklog {
     this.#limit = limit;
   }
 
+  get count(): number {
+    return this.#count;
+  }
+
   get isOverLimit(): boolean {
     return this.#count > this.#limit;
   }

@@ -24,6 +24,7 @@ import { Outbox, type OutboxOwner } from '../output/outbox.ts';
 import { type PublishTarget, writePublish, writeRun } from '../output/publish-writer.ts';
 import type { ConnectionContext } from './connection-context.ts';
 import { Phase } from './phase.ts';
+import type { PublishHabit } from './publish-habit.ts';
 import { appendAcknowledgement } from './raw-packets.ts';
 import { SilenceDeadline } from './silence-deadline.ts';
 
@@ -51,6 +52,8 @@ export abstract class SendingSide extends SilenceDeadline implements OutboxOwner
   tap: PacketTap | null;
   /** PUBLISH packets to the client. */
   messagesOut: number;
+  /** Null until the client publishes a message that may have to be stored. */
+  protected habit: PublishHabit | null;
 
   constructor(context: ConnectionContext, stream: ByteStream) {
     super();
@@ -63,6 +66,7 @@ export abstract class SendingSide extends SilenceDeadline implements OutboxOwner
     this.wantsProblemInformation = true;
     this.tap = null;
     this.messagesOut = 0;
+    this.habit = null;
   }
 
   abstract get showsOrigin(): boolean;
@@ -91,6 +95,7 @@ export abstract class SendingSide extends SilenceDeadline implements OutboxOwner
     const extra = this.showsOrigin ? withOrigin(identifiers, message) : identifiers;
     if (!writePublish(this, message, header, packetId, extra)) return false;
     this.messagesOut += 1;
+    this.habit?.noteDeliveries(1);
     return true;
   }
 
@@ -113,6 +118,7 @@ export abstract class SendingSide extends SilenceDeadline implements OutboxOwner
   publishRun(run: PublishRun, packetIds: Uint16Array): void {
     writeRun(this, run, packetIds);
     this.messagesOut += run.count;
+    this.habit?.noteDeliveries(run.count);
   }
 
   /**

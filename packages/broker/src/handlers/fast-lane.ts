@@ -179,7 +179,7 @@ export class FastLane {
     const hasGroups = route.groups.length > 0;
     // Streams, flows and other homes may store a message with QoS 0.
     const acceptor = run.qos === 0 ? this.#context.durability?.acceptor : undefined;
-    if (acceptor) acceptor.canPace = from.notePublish() && run.count === 1;
+    if (acceptor) acceptor.canPace = from.notePublish(0) && run.count === 1;
     let changes = 0;
     while (reader.next()) {
       if (changes < topicEnds.length && start + reader.start === topicEnds[changes]) changes += 1;

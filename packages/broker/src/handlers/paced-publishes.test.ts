@@ -7,7 +7,7 @@ import { type DurableWorld, durableWorld } from '../testing/durable-world.ts';
 import { MeshWorld } from '../testing/mesh-world.ts';
 import { publishOf, subscribe } from '../testing/test-broker.ts';
 
-const readers = { flow: { filters: ['queued'] } };
+const readers = { flow: { filters: ['queued', 'stored/quick'] } };
 
 /** Returns a list that grows by `canPace` for each offer. */
 function watchOffers({ engine }: DurableWorld): boolean[] {
@@ -30,7 +30,8 @@ const readings: Record<string, [Partial<PublishPacket>, canPace: boolean]> = {
   'QoS 2': [{ qos: 2 }, true],
   'QoS 1, only retained': [{ qos: 1, retain: true, topic: 'kept' }, true],
   'QoS 0 for a queue': [{ topic: 'queued' }, true],
-  'QoS 0, retained': [{ retain: true }, false],
+  'QoS 0, retained': [{ retain: true, topic: 'queued' }, true],
+  'QoS 0 with ack = "memory"': [{ topic: 'stored/quick' }, true],
   'ack = "memory"': [{ qos: 1, topic: 'stored/quick' }, false],
 };
 
@@ -48,7 +49,7 @@ for (const [name, [fields, canPace]] of Object.entries(readings)) {
   });
 }
 
-test('a message must not wait if it soon follows another, or may be an answer', async () => {
+test('a message must not wait if it soon follows a PUBACK, or may be an answer', async () => {
   const world = await durableWorld({}, true);
   await world.lasting({}, 'stored');
   const device = await world.connected();

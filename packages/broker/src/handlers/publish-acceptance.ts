@@ -37,6 +37,8 @@ export interface AcceptanceContext extends DistributeContext, LaneContext {
 const memoryWaitMs = 5000;
 /** After a wait for memory has timed out, the connection does not wait again for this long. */
 const noWaitMs = 60_000;
+/** Longest wait of a retained QoS 0 message for the pace. A crash loses it during that time. */
+const retainedWaitMs = 4;
 
 export class PublishAcceptance {
   readonly #context: AcceptanceContext;
@@ -204,14 +206,15 @@ export class PublishAcceptance {
     if (acceptor === undefined)
       return distribute(context, message, route, null, packetId, mayRefuse);
     const publisher = message.qos === 2 ? durableOf(connection.session!) : null;
-    // A crash must not lose more of the messages whose publisher does not wait for the disk.
-    const mustBeWritten =
-      message.qos === 0 ? message.retain : ackLevel(connection, route) === 'memory';
-    acceptor.canPace = connection.notePublish() && !mustBeWritten;
+    // A crash must not lose more of the messages that are acknowledged before they are written.
+    const mustBeWritten = message.qos > 0 && ackLevel(connection, route) === 'memory';
+    acceptor.canPace = connection.notePublish(message.qos) && !mustBeWritten;
     try {
       return distribute(context, message, route, publisher, packetId, mayRefuse);
     } finally {
       acceptor.canPace = false;
+      if (message.qos === 0 && message.retain)
+        context.durability!.engine.accepts.skipPace?.(retainedWaitMs);
     }
   }
 

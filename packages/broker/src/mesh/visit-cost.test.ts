@@ -111,20 +111,25 @@ test("a peer's message keeps the pace unless somebody waits for it", async () =>
   assert.equal(events[0], 'urgent');
 });
 
-for (const waiter of ['a busy publisher', 'a new subscription']) {
+for (const waiter of ['an answer', 'a new subscription']) {
   test(`${waiter} does not wait behind a paced message for a peer`, async () => {
     const world = await meshWorld(['a', 'b']);
     const backend = await world.lasting(world.keyOn('b', 'backend'));
     await subscribe(backend, 'stored', { qos: 1 });
     await subscribe(backend, 'live', { qos: 0 });
     const device = await world.connected(world.keyOn('a', 'device'));
+    await subscribe(device, 'request');
     world.engines.get('a')!.isAutomatic = false;
     const events = watchPace(world, 'a');
     device.send(publishOf('stored', 'x', { qos: 1 }));
     await world.clock.settle();
     assert.deepEqual(events, ['paced']);
     if (waiter === 'a new subscription') backend.send(subscribeOf('other'));
-    else device.send(publishOf('live', 'x', { qos: 1, packetId: 2 }));
+    else {
+      backend.send(publishOf('request', 'x'));
+      await world.clock.settle();
+      device.send(publishOf('live', 'x', { qos: 1, packetId: 2 }));
+    }
     await world.clock.settle();
     assert.deepEqual(events, ['paced', 'hurry']);
   });

@@ -126,8 +126,9 @@ export class LocalAcceptLog implements AcceptLog {
     this.lane.hurry();
   }
 
-  skipPace(): void {
-    this.#journal.skipPace();
+  skipPace(withinMs = 0): void {
+    if (withinMs > 0) this.#journal.limitPace(withinMs);
+    else this.#journal.skipPace();
   }
 
   onAccepted(listener: (upTo: number) => void): void {
