@@ -95,6 +95,18 @@ test('a limit shortens the wait of one batch, and never lengthens it', async () 
   }
 });
 
+test('the pace goes on only while entries arrive late in its waits', async () => {
+  for (const arrivalMs of [1, paceMs - 1]) {
+    const { engine, clock } = await afterBatchOf(5);
+    for (let round = 0; round < 7; round += 1) {
+      await clock.advance(arrivalMs);
+      offerPaced(engine, 5);
+      await clock.advance(paceMs - arrivalMs);
+    }
+    assert.equal(engine.stats.pacedBatches, arrivalMs === 1 ? 6 : 7);
+  }
+});
+
 test('an urgent write during a batch hurries the next batch, and no later one', async () => {
   const world = await afterBatchOf(1);
   const { engine, clock } = world;

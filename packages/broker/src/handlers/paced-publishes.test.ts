@@ -64,6 +64,17 @@ test('a message must not wait if it soon follows a PUBACK, or may be an answer',
   assert.deepEqual(paced, [true, false, false, true, false, true]);
 });
 
+test('only a retained message with QoS 0 limits the wait of its batch', async () => {
+  const world = await durableWorld({ readers, hooks: { onPublish() {} } }, true);
+  const device = await world.connected();
+  const limitsMs: number[] = [];
+  Object.assign(world.engine.accepts, { skipPace: (withinMs: number) => limitsMs.push(withinMs) });
+  for (const fields of [{}, { qos: 1, retain: true }, { retain: true }] as const)
+    device.send(publishOf('queued', 'x', fields));
+  await world.settle();
+  assert.deepEqual(limitsMs, [4]);
+});
+
 test('a run of QoS 0 messages must not wait', async () => {
   const world = await durableWorld({ readers }, true);
   const device = await world.connected();
