@@ -44,7 +44,8 @@ function suite(
 
 /** The arguments of each step, by the name of its result. The most important steps come first. */
 const steps: Readonly<Record<string, readonly string[]>> = {
-  'connected-fleet': ['connected-fleet', ...quick, ...baseline],
+  'connected-fleet': ['connected-fleet', 'mix', ...quick, ...baseline],
+  'fleet-habits': ['connected-fleet', 'habits', ...quick, ...baseline],
   'waking-fleet': ['waking-fleet', ...quick, ...baseline],
   'sleeping-fleet': ['sleeping-fleet', 'mosquitto', values.quick ? '1000' : '100000'],
   'installed-house': ['installed-house', ...quick, ...baseline],
