@@ -154,6 +154,10 @@ export interface AdminSystem {
   explain(question: Question): Promise<Explanation>;
   /** The rules that are about a client whose user name counts as verified. */
   rightsOf?: ((client: ConnectRequest) => Promise<UserRights>) | undefined;
+  /** The number of connected clients that changes of stored users would disconnect. */
+  userImpact?:
+    | ((changes: readonly (UserChange & { readonly name: string })[]) => Promise<number>)
+    | undefined;
   /** Asks the source of a user's connected clients again. */
   recheck?: ((username: string) => Promise<{ clients: number; pending: number }>) | undefined;
   /** Runs a change of users and rule sets, and checks the clients' rights only at its end. */

@@ -15,6 +15,8 @@ export interface ImportAnswer {
     readonly isNew: boolean;
     readonly change: string;
   }[];
+  /** In a dry run: the connected clients that the import would disconnect. */
+  readonly disconnected?: number;
   /** The number of users in the whole file, if the request has `offset`. */
   readonly total?: number;
   /** For a file from EMQX: its superusers, who become ordinary users. */

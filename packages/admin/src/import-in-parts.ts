@@ -50,6 +50,7 @@ function sumOf(first: ImportAnswer, next: ImportAnswer): ImportAnswer {
     unchanged: first.unchanged + next.unchanged,
     generated: first.generated + next.generated,
     items: [...first.items, ...next.items].sort((a, b) => Number(a.isNew) - Number(b.isNew)),
+    ...(first.disconnected && { disconnected: first.disconnected + (next.disconnected ?? 0) }),
     ...(first.superusers && { superusers: [...first.superusers, ...next.superusers!] }),
     ...(first.passwordsCsv && { passwordsCsv: first.passwordsCsv + passwordRows }),
   };

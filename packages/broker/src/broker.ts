@@ -351,6 +351,14 @@ export class Broker {
   }
 
   /**
+   * Gives a connected client the identity and attributes of `renewed`. Call {@link reauthorize} next.
+   * @internal
+   */
+  renewLogin(renewed: ClientInfo): void {
+    this.#clients.renewLogin(renewed);
+  }
+
+  /**
    * Counts by reason code the connections that the broker refused or disconnected, or that broke
    * (0x80). A client's own DISCONNECT is not counted.
    * @internal
@@ -441,6 +449,7 @@ export class Broker {
    * client that is no longer welcome, or loses a subscription or its will, is disconnected with
    * 0x87. The will of a client that is no longer welcome is discarded. Cached permissions to publish
    * are cleared. Offline clients are checked when they reconnect.
+   * With `unavailablePolicy: 'close'`, only a client that is no longer welcome gets a DISCONNECT.
    *
    * @param isMeant selects the clients to check; default: all
    * @returns the number of disconnected clients, once all hooks have answered
@@ -455,8 +464,9 @@ export class Broker {
    *
    * @returns false if there is no such session, or if it is moving to another home
    */
-  endSession(clientId: string): boolean {
-    if (this.mesh?.serves(clientId) === false || !this.#clients.endSession(clientId)) return false;
+  endSession(clientId: string, options?: DisconnectOptions): boolean {
+    if (this.mesh?.serves(clientId) === false || !this.#clients.endSession(clientId, options))
+      return false;
     this.#context.presence?.forgetClient(clientId);
     return true;
   }

@@ -9,6 +9,7 @@ export { ArchiveWriter } from './archive/archive-writer.ts';
 export { LiveData } from './archive/live-data.ts';
 export { readStreamArchive } from './archive/stream-archive.ts';
 export { publishRatePolicies } from './connection/inbound-rate.ts';
+export { mountPointOf } from './connection/mounted-connection.ts';
 export type { EventRecord, StoredEvents } from './events/event-record.ts';
 export { type RecordedAlarm, recordAlarm } from './events/recorded-alarm.ts';
 export { brokerMark, readBrokerMark } from './format/broker-mark.ts';

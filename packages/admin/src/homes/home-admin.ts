@@ -88,6 +88,7 @@ export class HomeAdmin {
   readonly reportAt: Procedure<ReportRequest, HomeReport>;
   readonly metricsAt: Procedure<null, HomeMetrics>;
   readonly impactAt: Procedure<readonly SettingChange[], RuleImpact>;
+  readonly userImpactAt: Procedure<Parameters<NonNullable<AdminSystem['userImpact']>>[0], number>;
   /** The admin listener replaces this with its own system, which also knows the cluster. */
   system: AdminSystem;
   readonly #mesh: Mesh;
@@ -120,6 +121,11 @@ export class HomeAdmin {
     );
     this.reportAt = calls.define('report', (request: ReportRequest) => this.#report(request));
     this.metricsAt = calls.define('metrics', () => this.metrics());
+    this.userImpactAt = calls.define(
+      'userImpact',
+      changes => this.system.userImpact?.(changes) ?? 0,
+      () => true,
+    );
     this.impactAt = calls.define('impact', (changes: readonly SettingChange[]) =>
       settingsOf(this.system).impactOf(changes),
     );

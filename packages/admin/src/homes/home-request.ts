@@ -26,8 +26,11 @@ export class HomeRequest<Query = object, Body = object> {
   }
 
   /** Runs the route on the first home, as if that were the only one. */
-  async here<T>(body: Body = this.input.body): Promise<T> {
-    return (await this.#route.run({ ...this.input, body }, this.parts.system, this.parts)) as T;
+  async here<T>(
+    body: Body = this.input.body,
+    system: AppParts['system'] = this.parts.system,
+  ): Promise<T> {
+    return (await this.#route.run({ ...this.input, body }, system, this.parts)) as T;
   }
 
   /**

@@ -1,6 +1,7 @@
 /** The changes that concern every home. Each is made on the first home and then copied. */
 
 import type { BanRequest } from '@godwit/broker';
+import type { AdminSystem } from '../admin-system.ts';
 import type { ConfigReport } from '../configuration.ts';
 import { withNotify } from '../configuration.ts';
 import type { RouteInput } from '../http/route.ts';
@@ -34,6 +35,18 @@ export async function storedSettings(request: HomeRequest): Promise<unknown> {
     clients: all.flatMap(({ value }) => value.clients).slice(0, 100),
   };
   return { ...answer, impact };
+}
+
+/** Copies imported users to all homes, or counts the clients of all homes in a dry run. */
+export function userImport(request: HomeRequest<object, { dryRun?: boolean }>): Promise<unknown> {
+  if (!request.input.body.dryRun) return replicated(request);
+  const system: AdminSystem = Object.create(request.parts.system);
+  system.userImpact = async changes =>
+    sumOf(
+      await request.gather(home => request.admin.userImpactAt(home, changes)),
+      one => one.value,
+    );
+  return request.here(request.input.body, system);
 }
 
 export async function ban(request: HomeRequest<object, BanRequest>): Promise<object> {

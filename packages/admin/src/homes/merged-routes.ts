@@ -22,6 +22,7 @@ import {
   spread,
   storedSettings,
   unban,
+  userImport,
 } from './merged-changes.ts';
 import {
   alarmHistory,
@@ -83,7 +84,7 @@ const answers: Readonly<Record<string, Answer>> = {
   'delete /users/{name}': replicated,
   'post /users/{name}/recheck': recheck,
   'post /users/import': replicated,
-  'post /users-csv': replicated,
+  'post /users-csv': userImport,
   'post /users/{name}/certificates': replicated,
   'delete /users/{name}/certificates': replicated,
   'post /settings': storedSettings,

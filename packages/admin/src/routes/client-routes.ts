@@ -75,6 +75,9 @@ const waiting = z.object({
 });
 
 const flag = z.stringbool({ truthy: ['true'], falsy: ['false'] }).optional();
+const disconnectQuery = z.object({
+  notify: flag.describe('`false` sends no DISCONNECT, so that every client library reconnects.'),
+});
 
 const listQuery = z.strictObject({
   ...pageQuery,
@@ -289,8 +292,9 @@ export const clientRoutes: readonly ApiRoute[] = [
     path: '/clients/{clientId}/connection',
     summary: 'Disconnects a client (0x98); its session stays until it expires.',
     scope: 'write',
-    run({ params }, { broker }) {
-      if (!broker.disconnect(params.clientId))
+    query: disconnectQuery,
+    run({ params, query }, { broker }) {
+      if (!broker.disconnect(params.clientId, query))
         throw new Problem(404, `the client ${JSON.stringify(params.clientId)} is not connected`);
     },
   }),
@@ -299,8 +303,9 @@ export const clientRoutes: readonly ApiRoute[] = [
     path: '/clients/{clientId}',
     summary: 'Ends a session, after disconnecting its client: what waits for it is gone.',
     scope: 'write',
-    run({ params }, { broker }) {
-      if (!broker.endSession(params.clientId)) found(params.clientId, undefined);
+    query: disconnectQuery,
+    run({ params, query }, { broker }) {
+      if (!broker.endSession(params.clientId, query)) found(params.clientId, undefined);
     },
   }),
   route({

@@ -74,8 +74,17 @@ export async function importUsers(
     ...(request.offset !== undefined && { total }),
     ...(part.isEmqx && { superusers }),
   };
-  if (request.dryRun) return answer;
   const changes = steps.map(({ change }) => change);
+  if (request.dryRun) {
+    // Other homes get the changes too, and need to know only that a password is new.
+    const masked = changes.map(one =>
+      one.password ? { ...one, password: '*', isRandom: false } : one,
+    );
+    return {
+      ...answer,
+      ...(system.userImpact && { disconnected: await system.userImpact(masked) }),
+    };
+  }
   // Somebody else may have changed a password meanwhile, which outdates its hash here.
   const unhashed = changes.filter(({ password, isRandom }) => password && !isRandom).length;
   if (unhashed > 0) return { ...answerOf([], 0), unhashed };

@@ -1,13 +1,13 @@
 /** Sums up an import of users in a sentence. */
 import type { ImportAnswer } from '../import-answer.ts';
 
-export function importSummary({
-  added,
-  changed,
-  unchanged,
-  generated,
-  superusers,
-}: ImportAnswer): string {
+export function importSummary(answer: ImportAnswer): string {
+  const clients = answer.changed > 0 || answer.disconnected ? answer.disconnected : undefined;
+  if (clients === undefined) return usersSummary(answer);
+  return `${usersSummary(answer)} Clients to disconnect: ${clients.toLocaleString('en')}.`;
+}
+
+function usersSummary({ added, changed, unchanged, generated, superusers }: ImportAnswer): string {
   const [first, second, third, passwords] = [added, changed, unchanged, generated].map(count =>
     count.toLocaleString('en'),
   );

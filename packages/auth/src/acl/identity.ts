@@ -29,6 +29,11 @@ export interface IdentityOptions {
   readonly passwordDigest?: string | undefined;
   /** Present if the client's source can be asked again. */
   readonly recheck?: Recheck | undefined;
+  /**
+   * Returns the identity that the same login would get from its stored user as it is now, or from
+   * `draft`. It is for Godwit's own packages, and may change in any release.
+   */
+  readonly renewed?: ((draft?: object) => Identity) | undefined;
 }
 
 interface Recheck {
@@ -56,6 +61,7 @@ export class Identity {
   readonly oldPasswordUntilMs: IdentityOptions['oldPasswordUntilMs'];
   readonly #passwordDigest: IdentityOptions['passwordDigest'];
   readonly #recheck: IdentityOptions['recheck'];
+  readonly #renewed: IdentityOptions['renewed'];
   readonly #loginAttributes: Identity['attributes'];
   readonly #groups: () => readonly string[];
   readonly #rules: IdentityOptions['rules'];
@@ -67,6 +73,7 @@ export class Identity {
     this.#groups = typeof groups === 'function' ? groups : () => groups;
     this.#passwordDigest = options.passwordDigest;
     this.#recheck = options.recheck;
+    this.#renewed = options.renewed;
     this.#loginAttributes = options.attributes ?? {};
     if (options.recheck)
       Object.defineProperty(this, 'attributes', { get: this.#newestAttributes, enumerable: true });
@@ -87,6 +94,10 @@ export class Identity {
 
   get recheck(): IdentityOptions['recheck'] {
     return this.#recheck;
+  }
+
+  get renewed(): IdentityOptions['renewed'] {
+    return this.#renewed;
   }
 
   get groups(): readonly string[] {

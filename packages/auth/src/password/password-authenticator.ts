@@ -89,9 +89,14 @@ export class PasswordAuthenticator implements Authenticator {
   /**
    * Live views of the user's rights and validity, which follow later changes to the list.
    * @param user has the hash of the password that the client has used
+   * @param now returns the user as it is at the time of the call
    */
-  #known(username: string, user: User | undefined, clientId: string): Omit<Allowed, 'verdict'> {
-    const now = this.users.follow?.(username) ?? (() => this.users.find(username));
+  #known(
+    username: string,
+    user: User | undefined,
+    clientId: string,
+    now = this.users.follow?.(username) ?? (() => this.users.find(username)),
+  ): Omit<Allowed, 'verdict'> {
     const { hash, attributes } = user ?? {};
     const live = {
       groups: () => now()?.groups ?? [],
@@ -99,7 +104,7 @@ export class PasswordAuthenticator implements Authenticator {
         const current = now();
         if (current === undefined || !passwordsOf(current).some(one => one.hash === hash))
           return false;
-        // Sessions and mount points hold copies of the attributes, which only a new login renews.
+        // Sessions and mount points hold copies of the attributes, so the login must be renewed.
         return (
           whyRefused(current, clientId) === null &&
           isDeepStrictEqual(current.attributes, attributes)
@@ -115,7 +120,12 @@ export class PasswordAuthenticator implements Authenticator {
       const old = now()?.old?.();
       return old?.passwords.some(one => one.hash === hash) ? old.untilMs : undefined;
     };
-    return { ...live, ...(attributes && { attributes }), revision, oldPasswordUntilMs };
+    const renewed = (draft?: object): Identity => {
+      const next = draft ? () => draft as User : now;
+      const known = this.#known(username, { ...next()!, hash: hash! }, clientId, next);
+      return new Identity({ source: this.name, ...known });
+    };
+    return { ...live, ...(attributes && { attributes }), revision, oldPasswordUntilMs, renewed };
   }
 
   /**

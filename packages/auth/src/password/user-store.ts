@@ -167,10 +167,15 @@ export class UserStore implements UserList {
 
   /** The user as it would be after a change. @throws RangeError for an invalid name or field */
   preview(name: string, change: UserChange): UserInfo {
+    return infoOf(name, this.draft(name, change).record, this.#clock);
+  }
+
+  /** Like {@link preview}, in the form that {@link find} returns. No login matches a new password. */
+  draft(name: string, change: UserChange): StoredUser {
     checkUser(name, change);
     const hash = change.password === undefined ? change.hash : unusableHash;
     const unhashed = { ...change, hash, isRandom: false };
-    return infoOf(name, this.#changed(name, unhashed), this.#clock);
+    return changedUser(name, this.records.read(name), unhashed, this.#clock);
   }
 
   /**
@@ -201,15 +206,15 @@ export class UserStore implements UserList {
   async put(name: string, change: UserChange, check?: (exists: boolean) => void): Promise<boolean> {
     checkUser(name, change);
     const { password } = change;
-    const hash =
-      password === undefined || change.isRandom
-        ? change.hash
-        : await this.#gate.run(() => argon2Hash(password));
+    const hashed =
+      password === undefined
+        ? change
+        : { ...change, ...(await this.#hashed(name, password, change)) };
     let isNew = false;
     await this.#change(() => {
       isNew = !this.#users.has(name);
       check?.(!isNew);
-      return this.#admitted([writeOf(name, this.#changed(name, { ...change, hash }))]);
+      return this.#admitted([writeOf(name, this.#changed(name, hashed))]);
     });
     return isNew;
   }
@@ -284,6 +289,17 @@ export class UserStore implements UserList {
 
   decoy(username: string): User | undefined {
     return this.#users.decoy(username);
+  }
+
+  /** An unchanged password keeps its hash, and so its clients, unless a new hash would be stronger. */
+  async #hashed(name: string, password: string, change: UserChange): Promise<UserChange> {
+    if (change.isRandom) return {};
+    const hash = this.records.read(name)?.hash;
+    const mayKeep =
+      !change.oldPasswordUntilMs && (hash?.startsWith('$argon2id$') || looksGenerated(password));
+    if (hash && mayKeep && (await this.matches(hash, password)))
+      return { hash, oldPasswordUntilMs: null };
+    return { hash: await this.#gate.run(() => argon2Hash(password)) };
   }
 
   #changed(name: string, change: UserChange): UserRecord {

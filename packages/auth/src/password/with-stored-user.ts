@@ -44,6 +44,8 @@ export function withStoredUser(
     groups: () => [...verified.groups, ...(granting()?.groups ?? [])],
     attributes: { ...verified.attributes, ...attributes },
     recheck: verified.recheck,
+    renewed: draft =>
+      withStoredUser(verified, clientId, draft ? { ...link, user: () => draft as User } : link),
     revision() {
       const user = link.user();
       const own = verified.revision?.();
@@ -70,7 +72,7 @@ export function withStoredUser(
     stillHolds: () =>
       verified.stillHolds() &&
       storedUserRefusal(link, clientId) === null &&
-      // Sessions and mount points hold copies of the attributes, which only a new login renews.
+      // Sessions and mount points hold copies of the attributes, so the login must be renewed.
       isDeepStrictEqual(granting()?.attributes, attributes),
   });
 }

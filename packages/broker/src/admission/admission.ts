@@ -29,6 +29,18 @@ interface Connects {
   count: number;
 }
 
+/** The reasons for ending a connection that lie with the broker or its operator, not with the client. */
+const provokingReasons: ReadonlySet<number | null> = new Set([
+  ReasonCode.administrativeAction,
+  ReasonCode.notAuthorized,
+  ReasonCode.implementationSpecificError,
+  ReasonCode.quotaExceeded,
+  ReasonCode.serverBusy,
+  ReasonCode.serverUnavailable,
+  ReasonCode.useAnotherServer,
+  ReasonCode.serverMoved,
+]);
+
 export class Admission {
   readonly bans: Bans;
   readonly #context: AdmissionContext;
@@ -123,15 +135,26 @@ export class Admission {
     const count = this.#usernames.get(client.username) ?? 0;
     if (count - (isTakeover ? 1 : 0) >= connectionsPerUsernameMax) {
       metrics.connectionsRefusedUsername += 1;
+      this.#excuseConnect(client.clientId);
       return ReasonCode.quotaExceeded;
     }
     this.#usernames.set(client.username, count + 1);
     return 0;
   }
 
-  /** Stops counting a client that has disconnected. */
-  exit({ username }: ClientInfo): void {
+  /**
+   * Stops counting a client that has disconnected.
+   * @param reasonCode the broker's reason for the end; null if the client sent DISCONNECT
+   */
+  exit({ clientId, username }: ClientInfo, reasonCode: number | null): void {
     if (username !== undefined) release(this.#usernames, username);
+    if (provokingReasons.has(reasonCode)) this.#excuseConnect(clientId);
+  }
+
+  /** Takes one CONNECT off a client's count for flapping, because the broker makes it try again. */
+  #excuseConnect(clientId: string): void {
+    const connects = this.#connects.get(clientId);
+    if (connects !== undefined && connects.count > 0) connects.count -= 1;
   }
 
   #refusal(remoteAddress: string, addressKey: string, { rate }: Entrance): number {

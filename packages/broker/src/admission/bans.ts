@@ -160,15 +160,37 @@ export class Bans {
 
   /** Whether an address, or a network that it lies in, is banned. */
   hasAddress(text: string): boolean {
-    if (this.#prefixes.size === 0) return false;
+    return this.#prefixes.size > 0 && this.#networkKeys(text).some(key => this.#isInForce(key));
+  }
+
+  /** Whether any ban applies to a client. */
+  covers(client: ClientInfo): boolean {
+    return this.#clientKeys(client).some(key => this.#isInForce(key));
+  }
+
+  /** Whether a ban without an end applies to a client. */
+  isPermanentFor(client: ClientInfo): boolean {
+    return this.#clientKeys(client).some(key => this.#bans.get(key)?.expiresAtMs === null);
+  }
+
+  #clientKeys({
+    clientId,
+    username = '',
+    remoteAddress,
+    claimedAddress = '',
+  }: ClientInfo): string[] {
+    const names = [keyOf('clientId', clientId), keyOf('username', username)];
+    if (this.#prefixes.size === 0) return names;
+    return names.concat(this.#networkKeys(remoteAddress), this.#networkKeys(claimedAddress));
+  }
+
+  /** The keys of an address's networks, for each prefix length that a ban has. */
+  #networkKeys(text: string): string[] {
     const address = parseAddress(text);
-    if (address === null) return false;
-    for (const prefix of this.#prefixes.keys()) {
+    return [...this.#prefixes.keys()].flatMap(prefix => {
       const [bits, length] = prefix.split('/').map(Number);
-      if (bits !== address.bits) continue;
-      if (this.#isInForce(`address ${networkKey(address, length)}`)) return true;
-    }
-    return false;
+      return bits === address?.bits ? `address ${networkKey(address, length)}` : [];
+    });
   }
 
   #isInForce(key: string): boolean {

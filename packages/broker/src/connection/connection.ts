@@ -282,7 +282,8 @@ export class Connection extends ReadingSide implements StreamHandlers, Outlet {
     const { refusals, unavailablePolicy } = this.context;
     const isSilent =
       unavailablePolicy === 'close' &&
-      isTemporary(reasonCode, refusals.notedFacts(this.client, ''));
+      (refusals.mayReturn(this.client) ||
+        isTemporary(reasonCode, refusals.notedFacts(this.client, '')));
     if (!isSilent)
       this.sendLast({ type: PacketType.connack, sessionPresent: false, reasonCode }, details);
     this.reasonCode = reasonCode;
@@ -306,6 +307,14 @@ export class Connection extends ReadingSide implements StreamHandlers, Outlet {
     }
     this.reasonCode = reasonCode;
     this.#close();
+  }
+
+  /**
+   * Ends the connection of a client that may return. `unavailablePolicy` can leave out the
+   * DISCONNECT, because some clients take it as final.
+   */
+  disconnectForNow(reasonCode: number, details: Partial<ConnectRefusal> = {}): void {
+    this.disconnect(reasonCode, this.context.unavailablePolicy === 'close' ? null : details);
   }
 
   /** Flushes and closes after the client's DISCONNECT. */

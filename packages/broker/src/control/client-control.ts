@@ -13,7 +13,7 @@ import { changedClient, hookClient } from '../hooks/hook-arguments.ts';
 import type { Awaitable, ClientInfo } from '../hooks/hook-types.ts';
 import type { DisconnectOptions } from '../options/broker-options.ts';
 import type { PermissionContext } from '../permissions/permission-context.ts';
-import { keepsAll } from '../permissions/reauthorize.ts';
+import { standingOf } from '../permissions/reauthorize.ts';
 import type { Session } from '../session/session.ts';
 import type { SessionTable } from '../session/session-table.ts';
 import type { ClientLimitTable } from '../settings/client-limits.ts';
@@ -42,11 +42,11 @@ export class ClientControl {
   }
 
   disconnect(clientId: string, options: DisconnectOptions = {}): boolean {
-    const { reasonCode = ReasonCode.administrativeAction } = options;
+    const { reasonCode = ReasonCode.administrativeAction, notify = true } = options;
     const refusal = checkedRefusal({ ...options, reasonCode }, PacketType.disconnect);
     const connection = connectionOf(this.#context.sessions.get(clientId));
     if (!connection) return false;
-    connection.disconnect(reasonCode, refusal);
+    connection.disconnect(reasonCode, notify ? refusal : null);
     return true;
   }
 
@@ -67,10 +67,10 @@ export class ClientControl {
     }
   }
 
-  endSession(clientId: string): boolean {
+  endSession(clientId: string, options?: DisconnectOptions): boolean {
     const { sessions } = this.#context;
     if (sessions.get(clientId) === undefined) return false;
-    this.disconnect(clientId);
+    this.disconnect(clientId, options);
     // The disconnect may already have ended the session.
     const session = sessions.get(clientId);
     if (session !== undefined) sessions.end(session);
@@ -97,6 +97,15 @@ export class ClientControl {
     return changed;
   }
 
+  renewLogin({ clientId, identity, attributes }: ClientInfo): void {
+    const session = this.#context.sessions.get(clientId);
+    const connection = connectionOf(session);
+    if (session === undefined || connection === null) return;
+    this.#context.attributes.set(session, attributes);
+    connection.client = changedClient(connection.client, { identity, attributes });
+    if (session.durable !== null) void this.#context.durability!.save(session);
+  }
+
   async ban(request: BanRequest, isStored: boolean): Promise<number> {
     const { bans } = this.#context.admission;
     const ban = bans.add(request);
@@ -116,13 +125,7 @@ export class ClientControl {
         added.add(request);
       }
     } finally {
-      this.#disconnectAll(
-        ({ clientId, username = '', remoteAddress, claimedAddress }) =>
-          added.hasName('clientId', clientId) ||
-          added.hasName('username', username) ||
-          added.hasAddress(remoteAddress) ||
-          (claimedAddress !== undefined && added.hasAddress(claimedAddress)),
-      );
+      this.#disconnectAll(client => added.covers(client));
     }
   }
 
@@ -146,12 +149,15 @@ export class ClientControl {
 
   /** @returns the number of disconnected clients */
   #disconnectAll(isBanned: (client: ClientInfo) => boolean): number {
+    const { bans } = this.#context.admission;
     this.discardWills(isBanned);
     let ended = 0;
     for (const connection of this.#connections) {
       if (!isBanned(connection.client)) continue;
       connection.explainEnd('banned', 'the ban began while the client was connected');
-      connection.disconnect(ReasonCode.administrativeAction);
+      if (bans.isPermanentFor(connection.client))
+        connection.disconnect(ReasonCode.administrativeAction);
+      else connection.disconnectForNow(ReasonCode.administrativeAction);
       ended += 1;
     }
     return ended;
@@ -175,12 +181,14 @@ export class ClientControl {
       if (connection.phase !== Phase.open) continue;
       const meant = hookRunner.withinTime(isMeant(connection.client), true);
       if (!(isPending(meant) ? await meant : meant)) continue;
-      if (await keepsAll(this.#context, connection)) {
+      const standing = await standingOf(this.#context, connection);
+      if (standing === 'stays') {
         // The client's groups may have changed.
         if (connection.phase === Phase.open) connection.applyLimits();
         continue;
       }
-      connection.disconnect(ReasonCode.notAuthorized);
+      if (standing === 'revoked') connection.disconnect(ReasonCode.notAuthorized);
+      else connection.disconnectForNow(ReasonCode.notAuthorized);
       ended += 1;
     }
     return ended;

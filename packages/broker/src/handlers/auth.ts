@@ -174,10 +174,12 @@ export class AuthHandler {
     const { client } = connection;
     connection.client = changedClient(client, { identity: success.identity });
     connection.permitUntil(success.expiresAtMs);
-    const answered = (isLost: boolean): void =>
-      isLost
-        ? this.#refuse(connection, { reasonCode: ReasonCode.notAuthorized })
-        : this.#send(connection, authentication, success);
+    const answered = (isLost: boolean): void => {
+      if (isLost) {
+        this.#context.metrics.authenticationsRefused += 1;
+        connection.disconnectForNow(ReasonCode.notAuthorized);
+      } else this.#send(connection, authentication, success);
+    };
     const lost = losesSubscriptions(this.#context, connection);
     return isPending(lost) ? lost.then(answered) : answered(lost);
   }
@@ -212,6 +214,8 @@ export class AuthHandler {
       connection.refuseFor(`${method} refused it`, reasonCode, refusal);
     } else if (isReasonCodeOf(PacketType.disconnect, reasonCode)) {
       connection.disconnect(reasonCode, refusal);
+    } else if (reasonCode === ReasonCode.serverUnavailable) {
+      connection.disconnectForNow(ReasonCode.notAuthorized, refusal);
     } else connection.disconnect(ReasonCode.notAuthorized, refusal);
   }
 }

@@ -108,7 +108,7 @@ export class ConnectChecks {
       Array.from(session.subscriptions.values()).every(one => permissions.verdicts.has(one));
     if (isComplete && this.#rulesVersion === this.#context.hookRunner.rulesVersion) return;
     void Promise.resolve(losesSubscriptions(this.#context, connection)).then(isLost => {
-      if (isLost) connection.disconnect(ReasonCode.notAuthorized);
+      if (isLost) connection.disconnectForNow(ReasonCode.notAuthorized);
     });
   }
 

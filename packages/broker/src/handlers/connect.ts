@@ -26,12 +26,12 @@ import { hasVariables } from '../routing/mount-point.ts';
 import type { Session } from '../session/session.ts';
 import { provedName } from '../session/session-owner.ts';
 import type { PendingWill } from '../session/will.ts';
-import { admissionDetail } from './admission-detail.ts';
 import { AuthHandler } from './auth.ts';
 import type { Acceptance } from './connack-properties.ts';
 import { ConnectChecks } from './connect-checks.ts';
 import { onDisconnect } from './disconnect.ts';
 import { PendingLogin } from './pending-login.ts';
+import { refuseAdmission } from './refuse-admission.ts';
 import { type OpenerContext, SessionOpener } from './session-opener.ts';
 import { mountWill } from './will-refusal.ts';
 
@@ -123,8 +123,7 @@ export class ConnectHandler {
 
   /** Refuses a client. If no cause is noted yet, the detail names the ban, limit or load. */
   #refuse(connection: Connection, reasonCode: number): void {
-    const { bans } = this.#context.admission;
-    connection.refuseFor(admissionDetail(connection, reasonCode, bans), reasonCode);
+    refuseAdmission(connection, reasonCode, this.#context.admission.bans);
   }
 
   /** Copies the settings from CONNECT that apply even if the client is refused. */

@@ -17,7 +17,6 @@ import { mayTakeOver } from '../session/session-owner.ts';
 import { PendingWill } from '../session/will.ts';
 import { declareFeatures } from '../settings/features.ts';
 import type { SteadyClock } from '../time/steady-clock.ts';
-import { admissionDetail } from './admission-detail.ts';
 import {
   type Acceptance,
   authProperties,
@@ -25,6 +24,7 @@ import {
   receiveMaximumDefault,
 } from './connack-properties.ts';
 import type { ChecksContext, ConnectChecks } from './connect-checks.ts';
+import { refuseAdmission } from './refuse-admission.ts';
 import { whyNoSessionRoom } from './session-room.ts';
 import { welcomeSite } from './welcome-site.ts';
 
@@ -91,8 +91,7 @@ export class SessionOpener {
     }
     const refusal = this.#enter(connection);
     if (refusal !== 0) {
-      const { bans } = this.#context.admission;
-      connection.refuseFor(admissionDetail(connection, refusal, bans), refusal);
+      refuseAdmission(connection, refusal, this.#context.admission.bans);
       return;
     }
     const isFirst = sessions.get(connection.client.clientId) === undefined;

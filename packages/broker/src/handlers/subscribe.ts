@@ -199,7 +199,7 @@ async function checkAgain(
     recording,
     connection.openRequests?.answered,
   ]);
-  if (isLost) connection.disconnect(ReasonCode.notAuthorized);
+  if (isLost) connection.disconnectForNow(ReasonCode.notAuthorized);
 }
 
 /** The SUBACK reason code for an invalid, unsupported or oversized filter; otherwise undefined. */

@@ -132,4 +132,7 @@ export interface CloseOptions {
 }
 
 /** The reason that `Broker.disconnect` sends. Default: 0x98, administrative action. */
-export type DisconnectOptions = Partial<ConnectRefusal>;
+export type DisconnectOptions = Partial<ConnectRefusal> & {
+  /** False sends no DISCONNECT, so that the client reconnects as after a broken line. Default: true. */
+  readonly notify?: boolean | undefined;
+};

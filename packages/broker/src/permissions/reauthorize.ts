@@ -15,31 +15,43 @@ import { applyReadPermissions, askReadPermissions } from './read-permissions.ts'
 /** The newest pending question of each connection. A slower, older answer must not override it. */
 const newestQuestions = new WeakMap<Connection, object>();
 
+/** `mayReturn`: the connection must end, and the client's next CONNECT decides anew. */
+type Standing = 'stays' | 'mayReturn' | 'revoked';
+
 /**
  * Whether a connected client is still welcome and keeps all its permissions. A hook that fails or
- * times out counts as no.
+ * times out ends the connection, but revokes nothing.
  */
-export function keepsAll(context: PermissionContext, connection: Connection): Awaitable<boolean> {
+export function standingOf(
+  context: PermissionContext,
+  connection: Connection,
+): Awaitable<Standing> {
   const { access, client } = connection;
   connection.allowedRoute = null;
+  let isRevoked = false;
   const welcome = falseOnError('isStillWelcome', context, client, () => {
     if (!access.isStillWelcome) return true;
-    const answer = context.hookRunner.withinTime(access.isStillWelcome(hookClient(client)), false);
-    return whenAnswered(answer, isWelcome => isWelcome || isWelcome === undefined);
+    const asked = access.isStillWelcome(hookClient(client));
+    return whenAnswered(context.hookRunner.withinTime(asked, timedOut), answer => {
+      if (answer === timedOut) return false;
+      if (answer || answer === undefined) return true;
+      isRevoked = !connection.context.refusals.mayReturn(client);
+      return false;
+    });
   });
-  return whenAnswered(welcome, isWelcome => {
+  return whenAnswered<boolean, Standing>(welcome, isWelcome => {
     if (!isWelcome) {
       connection.explainEnd(
         'not_authorized',
         'its login no longer holds, because its user, password or certificate was changed or has ended',
       );
       discardWill(context, connection);
-      return false;
+      return isRevoked ? 'revoked' : 'mayReturn';
     }
-    if (connection.phase !== Phase.open) return true;
+    if (connection.phase !== Phase.open) return 'stays';
     const will = keepsWill(context, connection);
     return whenAnswered(losesSubscriptions(context, connection), isLost =>
-      whenAnswered(will, isKept => isKept && !isLost),
+      whenAnswered(will, isKept => (isKept && !isLost ? 'stays' : 'mayReturn')),
     );
   });
 }

@@ -65,6 +65,8 @@ interface Note {
   readonly detail: string;
   readonly cause?: RefusalCause;
   readonly facts?: RefusalFacts | undefined;
+  /** A later CONNECT may succeed, although the reason code sounds final. */
+  readonly mayReturn?: boolean | undefined;
   /** The topic or filter; absent if the note is about the connection. */
   readonly topic?: string;
 }
@@ -137,17 +139,26 @@ export class RefusalLog {
   }
 
   /** Explains a refusal that is about to happen. The client never sees the note. */
-  note(client: RefusedClient, { detail, cause, facts, topic = '' }: Note): void {
+  note(client: RefusedClient, { detail, cause, facts, mayReturn, topic = '' }: Note): void {
     this.#notes.set(noteKey(client, topic), {
       detail: shortCopy(detail),
       cause,
       facts: shortFacts(facts),
+      mayReturn,
     });
   }
 
   /** Whether the end of a client's connection already has a note. */
   hasNote(client: RefusedClient): boolean {
     return this.#notes.has(noteKey(client, ''));
+  }
+
+  /**
+   * Whether the note on the end of a client's connection lets the client return.
+   * @internal
+   */
+  mayReturn(client: RefusedClient): boolean {
+    return this.#notes.get(noteKey(client, ''))?.mayReturn === true;
   }
 
   /** The detail of the last refusal by a failed or overrun authenticator, for a minute after it. */

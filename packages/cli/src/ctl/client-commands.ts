@@ -35,6 +35,8 @@ function clientQuery({ attr = [], ...values }: CtlValues): Query {
 
 const subscriptionColumns = ['filter', 'qos', 'noLocal', 'retainAsPublished', 'identifier'];
 
+const silentHelp = 'send no DISCONNECT, so that every client library reconnects';
+
 export const clientCommands: readonly CtlCommand[] = [
   listing({
     usage: 'clients',
@@ -134,8 +136,9 @@ export const clientCommands: readonly CtlCommand[] = [
   {
     usage: 'kick <clientId>',
     summary: 'disconnects a client; its session stays',
-    async run(api, [id]) {
-      await api.call('DELETE', `${clientPath(id)}/connection`);
+    options: [option('--silent', silentHelp)],
+    async run(api, [id], { silent }) {
+      await api.call('DELETE', `${clientPath(id)}/connection`, silent ? { notify: 'false' } : {});
     },
   },
   {
@@ -156,8 +159,9 @@ export const clientCommands: readonly CtlCommand[] = [
   {
     usage: 'end <clientId>',
     summary: 'ends a session, and all that waits in it',
-    async run(api, [id]) {
-      await api.call('DELETE', clientPath(id));
+    options: [option('--silent', silentHelp)],
+    async run(api, [id], { silent }) {
+      await api.call('DELETE', clientPath(id), silent ? { notify: 'false' } : {});
     },
   },
   {

@@ -3,7 +3,7 @@
  * files, and disconnects the clients that a change shuts out.
  */
 import type { AuditChange, Explanation, Question, RuleImpact, UserRights } from '@godwit/admin';
-import type { AclRule, UserTable } from '@godwit/auth';
+import type { AclRule, UserChange, UserTable } from '@godwit/auth';
 import type { RuleIndex } from '@godwit/auth/internal';
 import type { Broker, ConnectRequest, Hooks, RefusalLog } from '@godwit/broker';
 import { systemClock } from '@godwit/runtime';
@@ -17,6 +17,7 @@ import { isLoopback } from '../loopback.ts';
 import type { FileWatch } from '../reload/file-watch.ts';
 import type { Security } from './security.ts';
 import { accessHooks, attributeHook, serverHooks } from './server-hooks.ts';
+import type { UserImpact } from './user-impact.ts';
 
 /** The new rules of some rule sets, by name. A removed rule set has no rules. */
 export type RuleSetChanges = ReadonlyMap<string, readonly AclRule[]>;
@@ -37,6 +38,7 @@ export class AccessControl {
   /** The homes of a node share one table of faults, in which each home has a key of its own. */
   readonly #faultKey = `security ${instanceCount++}`;
   #isClosed = false;
+  #attributes: Config['attributes'];
   readonly #broker: () => Broker;
   readonly #note: RefusalLog['note'] = (...noted) => this.#broker().refusals.note(...noted);
   #security: Security | null = null;
@@ -53,6 +55,7 @@ export class AccessControl {
   /** @param security null where there are neither authenticators nor rules */
   constructor(config: Config, security: Security | null, front: FrontEnd, broker: () => Broker) {
     this.#front = front;
+    this.#attributes = config.attributes;
     this.#broker = broker;
     this.#adopt(security);
     this.hooks = serverHooks(config, security, front.log, systemClock, this.#note);
@@ -103,6 +106,8 @@ export class AccessControl {
       await change();
     } finally {
       this.#postponed = null;
+      // The check of a rule set would disconnect the clients whose attributes are not renewed yet.
+      await this.#checkChangedUsers();
       for (const check of checks) await check();
     }
   }
@@ -113,6 +118,11 @@ export class AccessControl {
     if (security === null) return { disconnected: 0, affected: 0, clients: [] };
     const { ruleImpact } = await import('./rule-impact.ts');
     return ruleImpact(this.#broker(), security, security.draft(await this.#ruleSetsAfter(changes)));
+  }
+
+  /** The number of connected clients that changes of stored users would disconnect. */
+  async userImpact(changes: readonly (UserChange & { readonly name: string })[]): Promise<number> {
+    return this.#security?.users ? (await this.#userImpact()).count(changes) : 0;
   }
 
   /** The rules that are about a user, with their sources. */
@@ -157,6 +167,7 @@ export class AccessControl {
     for (const warning of accessWarnings(config)) if (!known.includes(warning)) log.warn(warning);
     const hooks = accessHooks(config.auth, this.#security, log, systemClock, this.#note);
     Object.assign(this.hooks, { authenticate: undefined, isStillWelcome: undefined }, hooks);
+    this.#attributes = config.attributes;
     Object.assign(this.hooks, attributeHook(config.attributes, this.#security));
     this.watch();
   }
@@ -217,6 +228,11 @@ export class AccessControl {
     return copy;
   }
 
+  async #userImpact(): Promise<UserImpact> {
+    const { UserImpact } = await import('./user-impact.ts');
+    return new UserImpact(this.#broker(), this.#security!, this.#attributes);
+  }
+
   #adopt(security: Security | null): void {
     this.#security = security;
     security?.rechecks.start(this.#broker, this.#front);
@@ -264,6 +280,7 @@ export class AccessControl {
   /** Rechecks the connections of users whose records have changed. */
   async #reauthorize(usernames: readonly string[]): Promise<void> {
     const names = new Set<string | undefined>(usernames);
+    await (await this.#userImpact()).renewLogins(names);
     const disconnected = await this.#broker().reauthorize(
       ({ username, peerCertificate }) =>
         names.has(username) || names.has(peerCertificate?.commonName),

@@ -31,6 +31,8 @@ export class FollowedLogin {
   sequence: number;
   /** The wait that refused requests share while a recheck is pending; null once it has timed out. */
   refusalWait: Promise<void> | null | undefined;
+  /** The source has refused the client, so a new login would fail too. */
+  isDenied = false;
   readonly #events: LoginEvents;
   /** Null once the login is revoked. */
   #rights: Rights | null;
@@ -94,7 +96,11 @@ export class FollowedLogin {
     const old = this.#rights;
     if (old === null || sequence < this.sequence) return null;
     this.sequence = sequence;
-    if (verdict.verdict !== 'allow') return this.#revoke(verdict.why);
+    if (verdict.verdict !== 'allow') {
+      // A recheck has no password, so it cannot tell a new password from a new salt.
+      this.isDenied = verdict.code !== 'wrong-password' && !this.origin.isRemoved;
+      return this.#revoke(verdict.why);
+    }
     const {
       username = this.client.username,
       rules = old.rules,

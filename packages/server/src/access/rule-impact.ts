@@ -1,7 +1,7 @@
 /** Finds what the connected clients would lose if other rules were in force. Changes nothing. */
 import type { RuleImpact } from '@godwit/admin';
 import type { Authorizer, ClientAcl } from '@godwit/auth';
-import type { Broker } from '@godwit/broker';
+import type { Broker, PublishRequest } from '@godwit/broker';
 import { parseTopicFilter } from '@godwit/protocol';
 import { systemClock } from '@godwit/runtime';
 import type { Security } from './security.ts';
@@ -29,19 +29,10 @@ export async function ruleImpact(
     if (after === null) continue;
     const before = security.authorizer.of(client);
     const needed = inspector.permissionFilters(client.clientId);
-    const ending: Loss[] = [...(inspector.subscriptions(client.clientId) ?? [])]
-      .filter(({ filter, qos }) =>
-        needed.get(filter)?.some(one => !after.subscribe(one, qos).isAllowed),
-      )
-      .map(({ filter }) => ({ action: 'subscribe', topic: filter }));
-    if (will !== undefined && !after.publish(will.topic, will.qos, will.retain).isAllowed) {
-      ending.push({ action: 'will', topic: will.topic });
-    }
+    const ending = endingLosses(inspector, client.clientId, will, after);
     const lost = [...ending, ...quietLosses(before, after, needed)].slice(0, lossesMax);
     if (lost.length === 0) continue;
-    const isDisconnected = ending.some(
-      ({ action }) => action !== 'will' || !security.discardsWills,
-    );
+    const isDisconnected = disconnects(ending, security);
     impact.affected += 1;
     impact.disconnected += Number(isDisconnected);
     if (impact.clients.length === clientsMax) continue;
@@ -49,6 +40,30 @@ export async function ruleImpact(
     impact.clients.push({ clientId, username, isDisconnected, lost });
   }
   return impact;
+}
+
+/** The subscriptions and the will that a connected client would lose under the permissions `after`. */
+export function endingLosses(
+  inspector: Broker['inspector'],
+  clientId: string,
+  will: PublishRequest | undefined,
+  after: ClientAcl,
+): Loss[] {
+  const needed = inspector.permissionFilters(clientId);
+  const ending: Loss[] = [...(inspector.subscriptions(clientId) ?? [])]
+    .filter(({ filter, qos }) =>
+      needed.get(filter)?.some(one => !after.subscribe(one, qos).isAllowed),
+    )
+    .map(({ filter }) => ({ action: 'subscribe', topic: filter }));
+  if (will !== undefined && !after.publish(will.topic, will.qos, will.retain).isAllowed) {
+    ending.push({ action: 'will', topic: will.topic });
+  }
+  return ending;
+}
+
+/** Whether the result of {@link endingLosses} costs the client its connection. */
+export function disconnects(ending: readonly Loss[], security: Security): boolean {
+  return ending.some(({ action }) => action !== 'will' || !security.discardsWills);
 }
 
 /** The losses that leave a client connected: topics that it has published to, and deliveries. */

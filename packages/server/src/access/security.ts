@@ -31,6 +31,7 @@ import { doubtsAbout, UnusableFileError } from '../config/files/security-files.t
 import type { Access } from '../config/live-keys.ts';
 import { AccessRules } from './access-rules.ts';
 import { AuthenticatorSet, type Opened } from './authenticator-set.ts';
+import { FollowedLogin } from './followed-login.ts';
 import {
   allowsAnonymous,
   beginMethod,
@@ -335,6 +336,18 @@ export class Security {
     if (identity === undefined || authenticators.some(({ name }) => name === identity.source))
       return null;
     return `its listener no longer has the authenticator ${identity.source}`;
+  }
+
+  /**
+   * Whether a client whose login has ended may succeed with a new one. Its password may only have a
+   * new salt, for example, or its user may have moved to another authenticator.
+   */
+  maySignInAgain(client: ClientInfo): boolean {
+    const { clientId, username } = client;
+    if (FollowedLogin.of(client)?.isDenied || issuedCertificateRefusal(client, this.users))
+      return false;
+    if (username === undefined || !this.mayTake(clientId, username)) return false;
+    return !this.storedUsers.refuses(client) && this.knows(client) !== false;
   }
 
   /**

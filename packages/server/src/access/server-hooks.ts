@@ -85,7 +85,10 @@ export function accessHooks(
       const isChecked = client.identity !== undefined || security.keepsUnchecked(client);
       const isWelcome = isChecked && isStillWelcome!(client);
       if (isWelcome === false)
-        note(client, { detail: security.whyUnwelcome(client) ?? 'its login is no longer valid' });
+        note(client, {
+          detail: security.whyUnwelcome(client) ?? 'its login is no longer valid',
+          mayReturn: security.maySignInAgain(client),
+        });
       return isWelcome;
     };
     security.onRefusal = ({ client, action, topic, rule }) => {

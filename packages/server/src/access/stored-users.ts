@@ -69,6 +69,13 @@ export class StoredUsers {
     return withStoredUser(identityOf(client)!, client.clientId, this.#linkTo(client.username!));
   }
 
+  /** Whether the stored user of a named client is disabled, or is bound to another client identifier. */
+  refuses(client: ClientInfo): boolean {
+    const { user } = this.#linkTo(client.username!);
+    const givesRights = (): boolean => identityOf(client)?.isFrom(source) === true;
+    return storedUserRefusal({ user, givesRights }, client.clientId) !== null;
+  }
+
   /** The attributes that a client has from its stored user. */
   attributesOf(client: ClientInfo): Readonly<Record<string, string>> {
     const identity = identityOf(client);

@@ -39,6 +39,7 @@ export interface Administered
     | 'settings'
     | 'rightsOf'
     | 'recheck'
+    | 'userImpact'
     | 'databaseFaults'
     | 'asOneChange'
     | 'auditStreams'
@@ -110,6 +111,7 @@ export function adminSystem(server: Administered): AdminSystem {
     rules: () => server.rules?.map(shownRule) ?? null,
     explain: question => server.explain(question),
     recheck: server.recheck?.bind(server),
+    userImpact: server.userImpact?.bind(server),
     rightsOf: server.rightsOf?.bind(server),
     asOneChange: server.asOneChange?.bind(server),
     onFileChanges: server.onFileChanges?.bind(server),

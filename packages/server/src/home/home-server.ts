@@ -212,6 +212,11 @@ export class HomeServer {
     return this.#home.access.rightsOf(client);
   }
 
+  /** The number of connected clients that changes of stored users would disconnect. */
+  userImpact(changes: Parameters<AccessControl['userImpact']>[0]): Promise<number> {
+    return this.#home.access.userImpact(changes);
+  }
+
   /** Asks the source of a user's connected clients again. */
   async recheck(username: string): Promise<RecheckReport> {
     return this.#home.access.security?.rechecks.request(username) ?? { clients: 0, pending: 0 };

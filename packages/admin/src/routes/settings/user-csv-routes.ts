@@ -69,6 +69,10 @@ export const userCsvRoutes: readonly ApiRoute[] = [
       items: z
         .array(z.object({ row: z.int(), name: z.string(), isNew: z.boolean(), change: z.string() }))
         .describe('The changed users, then the new ones.'),
+      disconnected: z
+        .int()
+        .optional()
+        .describe('With `dryRun`: the clients that would be disconnected.'),
       total: z.int().optional().describe('With `offset`: the users in the whole file.'),
       superusers: z
         .array(z.string())

@@ -102,8 +102,8 @@ export const api = {
   /** A null value removes the attribute. */
   setAttribute: (id: string, path: string, value: string | null) =>
     request<void>('PATCH', `${client(id)}/attributes`, { body: { [path]: value } }),
-  disconnect: (id: string) => request<void>('DELETE', `${client(id)}/connection`),
-  endSession: (id: string) => request<void>('DELETE', client(id)),
+  disconnect: (id: string) => request<void>('DELETE', `${client(id)}/connection?notify=false`),
+  endSession: (id: string) => request<void>('DELETE', `${client(id)}?notify=false`),
 
   subscriptions: (query: Query, signal?: AbortSignal) =>
     request<Page<Subscription>>('GET', '/subscriptions', { query, signal }),

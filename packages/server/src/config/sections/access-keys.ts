@@ -61,9 +61,9 @@ export const authKeys: Keys<AuthConfig> = {
   unavailablePolicy: {
     type: oneOf(['refuse', 'close']),
     help:
-      'How a client is turned away for a temporary cause, such as overload, a limit or a failed ' +
-      'authenticator: with a reason code (`refuse`), or by closing its connection without CONNACK ' +
-      '(`close`). MQTT.js reconnects only after `close`. Default: `refuse`.',
+      'How a client is turned away for a temporary cause, such as overload, a limit, a ban that ends, ' +
+      'a failed authenticator or a change that needs a new login: with a reason code (`refuse`), or by ' +
+      'only closing its connection (`close`). Some clients reconnect only after `close`. Default: `refuse`.',
   },
   timeoutMs: {
     type: integer(100, 60_000),

@@ -95,20 +95,22 @@ interface ActionProps {
   readonly changed: () => Promise<void>;
 }
 
+const returns = 'A device that reconnects by itself will return. To keep it out, ban it.';
+
 function Actions({ client, changed }: ActionProps) {
   const { clientId, isConnected } = client;
   const disconnect = async (): Promise<void> => {
-    if (await attempt('Disconnected', () => api.disconnect(clientId))) await changed();
+    if (await attempt(`Disconnected. ${returns}`, () => api.disconnect(clientId))) await changed();
   };
   const end = async (): Promise<void> => {
-    const text = 'Its subscriptions and the messages that wait for it are lost.';
+    const text = `Its subscriptions and the messages that wait for it are lost.${isConnected ? ` ${returns}` : ''}`;
     if (!(await ask(`End the session of ${clientId}?`, text, 'End session'))) return;
     if (await attempt('The session is over', () => api.endSession(clientId))) goTo('/clients');
   };
   return (
     <div class="actions">
       {isConnected && (
-        <button type="button" onClick={() => void disconnect()}>
+        <button type="button" title={returns} onClick={() => void disconnect()}>
           Disconnect
         </button>
       )}

@@ -1,9 +1,18 @@
-/** Tells the operator which ban, limit or load made admission refuse a client. */
+/** Refuses a client for a ban, a limit or the load, and tells the operator which one it was. */
 import { ReasonCode } from '@godwit/protocol';
 import type { Bans } from '../admission/bans.ts';
 import type { Connection } from '../connection/connection.ts';
+import { Phase } from '../connection/phase.ts';
 
-export function admissionDetail(connection: Connection, reasonCode: number, bans: Bans): string {
+export function refuseAdmission(connection: Connection, reasonCode: number, bans: Bans): void {
+  const { client, context, phase } = connection;
+  const detail = admissionDetail(connection, reasonCode, bans);
+  if (reasonCode === ReasonCode.banned && phase === Phase.connecting)
+    context.refusals.note(client, { detail, mayReturn: !bans.isPermanentFor(client) });
+  connection.refuseFor(detail, reasonCode);
+}
+
+function admissionDetail(connection: Connection, reasonCode: number, bans: Bans): string {
   const { limits, load } = connection.context;
   switch (reasonCode) {
     case ReasonCode.serverBusy:
