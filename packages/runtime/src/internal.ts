@@ -14,3 +14,4 @@ export {
 export { Pace } from './pace.ts';
 export { waitAtMost } from './wait-at-most.ts';
 export { worstAlarm } from './worst-alarm.ts';
+export { writtenPort } from './written-port.ts';

@@ -8,6 +8,9 @@ test('a proxy by its URL', () => {
     ['socks5://a', { kind: 'socks5', host: 'a', port: 1080, ...bare }],
     ['socks5h://a:7/', { kind: 'socks5', host: 'a', port: 7, ...bare }],
     ['http://[::1]:3128', { kind: 'http', host: '::1', port: 3128, ...bare }],
+    ['http://a:80', { kind: 'http', host: 'a', port: 80, ...bare }],
+    ['http://[::80]', { kind: 'http', host: '::80', port: 8080, ...bare }],
+    ['http://me:80@a/', { kind: 'http', host: 'a', port: 8080, username: 'me', password: '80' }],
     ['http://a', { kind: 'http', host: 'a', port: 8080, ...bare }],
     [
       new URL('socks5://me:p%40ss%3A@a'),

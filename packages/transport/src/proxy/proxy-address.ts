@@ -1,5 +1,6 @@
 /** Reads the URL of a proxy. */
 import { urlCredentials } from '@godwit/runtime';
+import { writtenPort } from '@godwit/runtime/internal';
 
 export interface ProxyAddress {
   readonly kind: 'socks5' | 'http';
@@ -38,7 +39,7 @@ export function proxyAddress(url: string | URL): ProxyAddress {
   return {
     kind: known.kind,
     host: parsed.hostname.replace(/^\[(.*)\]$/, '$1'),
-    port: parsed.port === '' ? known.port : Number(parsed.port),
+    port: parsed.port === '' ? (writtenPort(`${url}`) ?? known.port) : Number(parsed.port),
     username,
     password,
   };

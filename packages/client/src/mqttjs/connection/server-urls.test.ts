@@ -12,6 +12,8 @@ test('the options override the address, and a certificate implies encryption', (
     ['ssl://a:1', { port: 2 }, 'mqtts://a:2'],
     ['a/path', { protocol: 'ws' }, 'ws://a/path'],
     ['ws://a', { cert: 'c', key: 'k' }, 'wss://a/'],
+    ['ws://a:80', { cert: 'c', key: 'k' }, 'wss://a:80/'],
+    ['wss://a:443', { protocol: 'mqtts' }, 'mqtts://a:443'],
     ['mqtt://a', { cert: 'c' }, 'mqtt://a'],
     ['mqtt://[::1]', {}, 'mqtt://[::1]'],
     [

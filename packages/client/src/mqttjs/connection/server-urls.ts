@@ -1,6 +1,7 @@
 /** Converts a URL to MQTT.js options, and those options to the URLs that the client connects to. */
 
 import { urlCredentials } from '@godwit/runtime';
+import { writtenPort } from '@godwit/runtime/internal';
 import { parseUrl } from '../../portable.ts';
 import { type ConnectOptions, givenOptions, type MqttProtocol } from '../options/options.ts';
 import { platform } from '../platform.ts';
@@ -91,7 +92,7 @@ function urlOptions(text: string, { protocol }: ConnectOptions): ConnectOptions 
   return {
     protocol: url.protocol.slice(0, -1) as MqttProtocol,
     host: url.hostname || undefined,
-    port: Number(url.port) || undefined,
+    port: writtenPort(full) || undefined,
     path: url.pathname + url.search || undefined,
     query: Object.fromEntries(url.searchParams),
   };
