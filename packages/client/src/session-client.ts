@@ -27,6 +27,7 @@ import { MqttError, PublishError } from './errors.ts';
 import type { SessionStore, StoredSession } from './journal/journal.ts';
 import * as limits from './limits.ts';
 import { listenersOf, passive } from './listeners.ts';
+import { startLifetime } from './message/lifetime.ts';
 import type { Subscription } from './message/subscription.ts';
 import type { PublishNext } from './middleware/middleware.ts';
 import type { Transport } from './network/transport.ts';
@@ -90,12 +91,13 @@ export class SessionClient implements Client {
     this.#session = session;
     this.#warnings = new ConnectionWarnings(session);
     listenersOf.set(this, session);
-    this.#inbound = new Inbound(
-      session,
-      receiveChain(use, (packet, receipt) =>
-        this.#subscriptions.dispatcher.deliver(packet, receipt),
-      ),
+    const receive = receiveChain(use, (packet, receipt) =>
+      this.#subscriptions.dispatcher.deliver(packet, receipt),
     );
+    this.#inbound = new Inbound(session, (packet, receipt) => {
+      startLifetime(packet, session.clock);
+      receive(packet, receipt);
+    });
     this.#outbound = new Outbound(session);
     this.#requests = new Requests(session, () => this.#outbound.pump());
     this.#publish = publisher(session, this.#outbound, use, this.#pending);

@@ -403,7 +403,9 @@ export class Outbound {
     const { packet, until, wasSent } = publication;
     const isFirst = packet.packetId === 0;
     this.#move(publication, packet.qos > 0 ? this.#inWindow : this.#writing);
-    if (isFirst && this.#failIfExpired(publication)) return;
+    // A resend would give an expired request a new lifetime. Only QoS 2 must finish. [MQTT-4.3.3-7]
+    const mayExpire = isFirst || (packet.qos === 1 && packet.properties?.responseTopic);
+    if (mayExpire && this.#failIfExpired(publication)) return;
     // [MQTT-3.3.1-1]
     packet.dup = !isFirst;
     if (isFirst) {

@@ -3,6 +3,7 @@
 import { MqttError } from '../errors.ts';
 import type { Publication } from '../journal/publication.ts';
 import { topicAliasesMax } from '../limits.ts';
+import { expiredMark } from '../message/lifetime.ts';
 import { notSupported } from '../server-settings.ts';
 import type { Session } from './session.ts';
 
@@ -32,9 +33,12 @@ export function publishWriter(session: Session): PublishWriter {
     let plain = packet;
     if (expiresAt < Infinity) {
       // A message that expired in flight is resent with 1 second left.
-      const leftMs = Math.max(1, expiresAt - session.clock.monotonicMs());
-      const messageExpiryInterval = Math.ceil(leftMs / 1000);
-      plain = { ...packet, properties: { ...packet.properties, messageExpiryInterval } };
+      const leftMs = expiresAt - session.clock.monotonicMs();
+      const messageExpiryInterval = Math.ceil(Math.max(1, leftMs) / 1000);
+      const properties = { ...packet.properties, messageExpiryInterval };
+      if (leftMs < 0 && properties.responseTopic)
+        properties.userProperties = [...(properties.userProperties ?? []), [expiredMark, '']];
+      plain = { ...packet, properties };
     }
     const known = aliases.get(topic);
     const isNew = known === 0 && lastAlias < aliasesMax;

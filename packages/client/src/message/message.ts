@@ -3,6 +3,7 @@
 import { isReasonCodeOf, type PublishPacket, type QoS } from '@godwit/protocol/client';
 import * as packetType from '@godwit/protocol/packet-types';
 import type { PublishInit, UserProperties } from '../call-options.ts';
+import { expiryChecks } from './lifetime.ts';
 import { abandoned, Receipt } from './receipt.ts';
 
 const utf8 = new TextDecoder();
@@ -51,6 +52,7 @@ export class Message implements Readonly<PublishInit> {
     this.dup = packet.dup;
     this.payloadFormatIndicator = properties?.payloadFormatIndicator;
     this.expiryMs = expiry && expiry * 1000;
+    if (expiry !== undefined) expiryChecks.set(this, expiryChecks.get(packet)!);
     this.contentType = properties?.contentType;
     this.responseTopic = properties?.responseTopic;
     this.correlationData = properties?.correlationData;

@@ -7,6 +7,7 @@ import { implementationSpecificError, type PublishPacket } from '@godwit/protoco
 import type { Timer } from '@godwit/runtime';
 import type { Session } from '../engine/session.ts';
 import * as limits from '../limits.ts';
+import { hasExpired } from '../message/lifetime.ts';
 import { type Message, receiptOf } from '../message/message.ts';
 import type { Holder } from '../message/receipt.ts';
 import { warnOnce } from '../unknown-names.ts';
@@ -27,8 +28,6 @@ export class Unclaimed implements Holder {
   readonly isIdle = true;
   readonly #session: Session;
   #waiting: Waiting[] = [];
-  /** When each message with an expiry interval expires, on the monotonic clock. */
-  readonly #expiries: WeakMap<Message, number> = new WeakMap();
   #qos0Messages = 0;
   #qos0Bytes = 0;
   /** Set by the first QoS 1 or 2 message, and kept until none is left. */
@@ -40,10 +39,6 @@ export class Unclaimed implements Holder {
   }
 
   add(waiting: Waiting): void {
-    const { message } = waiting;
-    if (message.expiryMs !== undefined) {
-      this.#expiries.set(message, this.#session.clock.monotonicMs() + message.expiryMs);
-    }
     this.#keep(waiting);
     this.#watch();
   }
@@ -137,8 +132,7 @@ export class Unclaimed implements Holder {
 
   #warn(): void {
     // An expired message, such as a response to an earlier process, would come at every start.
-    const now = this.#session.clock.monotonicMs();
-    this.drop(({ message }) => now >= (this.#expiries.get(message) ?? Infinity));
+    this.drop(({ message }) => hasExpired(message));
     const first = this.#waiting.find(({ message }) => message.qos > 0);
     if (!first || first.message.topic === this.#warnedTopic) return;
     this.#warnedTopic = first.message.topic;

@@ -139,7 +139,7 @@ export class Requester implements AsyncDisposable {
           this.#outstanding.set(id, settle);
           // The request expires when its caller stops waiting.
           const message = { qos: 1, expiryMs: timeoutMs, ...init, signal: ended.signal } as const;
-          this.#send(topic, payload, id, message).catch(settle.reject);
+          this.#send(topic, payload, id, message, clock.monotonicMs()).catch(settle.reject);
         },
       );
     } finally {
@@ -168,13 +168,19 @@ export class Requester implements AsyncDisposable {
     payload: Uint8Array | string,
     id: string,
     options: PublishInit & CallOptions,
+    calledAt: number,
   ): Promise<void> {
     await this.#client.ready({ signal: options.signal });
     this.#closing.signal.throwIfAborted();
     const replies = this.#subscribed();
     await replies.subscribed;
+    const { expiryMs } = options;
+    // The wait for the connection and the subscription is part of the request's lifetime.
+    const waitedMs = Math.floor(this.#clock.monotonicMs() - calledAt);
+    if (expiryMs! > 0 && waitedMs >= expiryMs!) throw new MqttError('expired');
     const { reasonCode } = await this.#client.publish(topic, payload, {
       ...options,
+      expiryMs: expiryMs && expiryMs - waitedMs,
       responseTopic: replies.topic,
       correlationData: utf8.encode(id),
     });
@@ -189,7 +195,7 @@ export class Requester implements AsyncDisposable {
       };
       this.#client.on('up', onUp, { signal: options.signal });
     });
-    await this.#send(topic, payload, id, options);
+    await this.#send(topic, payload, id, options, calledAt);
   }
 
   #subscribed(): Replies {

@@ -3,6 +3,7 @@
 import type { Awaitable, CallOptions, SubscribeInit } from '../call-options.ts';
 import type { Client } from '../client.ts';
 import { warnFor } from '../listeners.ts';
+import { hasExpired } from '../message/lifetime.ts';
 import type { Message } from '../message/message.ts';
 import type { Subscription } from '../message/subscription.ts';
 import type { DeclaredSubscription } from '../options/options.ts';
@@ -22,7 +23,8 @@ export type RespondFunction = (request: Message) => Awaitable<Uint8Array | strin
 
 /**
  * Answers each request with the result of `answer`, or with an error if it throws. Only the text of
- * a `ResponseError` is disclosed. A request is acknowledged after its response.
+ * a `ResponseError` is disclosed. A request is acknowledged after its response. An expired request
+ * is acknowledged without running `answer`.
  *
  * ```ts
  * await using responder = await respond(client, 'sum', request => String(sum(request.json())));
@@ -68,6 +70,8 @@ export class Responder implements AsyncDisposable {
   failed: number;
   /** Messages without a Response Topic. They do not reach the handler. */
   ignored: number;
+  /** Requests that had expired when their turn came. They do not reach the handler. */
+  expired: number;
   readonly #closed: Promise<unknown>;
   readonly #subscription: Subscription;
 
@@ -80,6 +84,7 @@ export class Responder implements AsyncDisposable {
     this.answered = 0;
     this.failed = 0;
     this.ignored = 0;
+    this.expired = 0;
     this.#subscription = subscription;
     if (subscription instanceof Inbox) {
       subscription.role = 'responder';
@@ -112,10 +117,11 @@ async function answerRequest(
   request: Message,
   answer: RespondFunction,
   onError: RespondInit['onError'],
-  counts: Pick<Responder, 'answered' | 'failed' | 'ignored'> = {
+  counts: Pick<Responder, 'answered' | 'failed' | 'ignored' | 'expired'> = {
     answered: 0,
     failed: 0,
     ignored: 0,
+    expired: 0,
   },
 ): Promise<void> {
   const { responseTopic, correlationData, qos, expiryMs } = request;
@@ -126,6 +132,10 @@ async function answerRequest(
       'ignored',
       `a responder dropped a message on ${JSON.stringify(request.topic)}, which has no response topic; send requests with a Requester`,
     );
+    return;
+  }
+  if (hasExpired(request)) {
+    counts.expired += 1;
     return;
   }
   let payload: Uint8Array | string;
