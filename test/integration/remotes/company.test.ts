@@ -198,5 +198,44 @@ for (const [program, start] of [
     const [{ payload, recordTimeMs = 0 }] = await source.take(1);
     assert.equal(`${Buffer.from(payload)}`, 'while away');
     assert.ok(recordTimeMs >= beforeMs - 1 && recordTimeMs <= afterMs + 1, `${recordTimeMs}`);
+    await using renewed = await openSource(address, place, {
+      name: 'forgotten',
+      unreadSinceMs: recordTimeMs,
+    });
+    assert.equal(`${Buffer.from((await renewed.take(1))[0].payload)}`, 'while away');
   });
 }
+
+test('start=latest skips only once, although Redis forgets the position', {
+  skip: skipWhereMissing(!isInstalled('redis-server', '--version') && 'redis-server is missing'),
+}, async t => {
+  const site = new Site(t);
+  const redis = site.own(await startRedis());
+  const { place, send } = await redis.source('commands');
+  const key = place.replace('stream/', '');
+  const seen: string[] = [];
+  const start = async () => {
+    await site.start(`[storage]\ndataDir = "@/data"
+      [remotes.r]\nurl = "${redis.url}?start=latest&group=g"\npassword = "${password}"
+      [[flows]]\nname = "f"\nfrom = "r:${place}"\nto = "valve"`);
+    const valve = await site.connect('valve', { protocolVersion: 4, clean: false }, seen);
+    await valve.subscribeAsync('valve', { qos: 1 });
+    return valve;
+  };
+  await send(['stale']);
+  await start();
+  await eventually(async () =>
+    assert.equal((await redis.cli('XINFO', 'CONSUMERS', key, 'g')).length, 1),
+  );
+  const dropGroup = ['XGROUP', 'DESTROY', key, 'g'];
+  for (const [round, forget] of [dropGroup, dropGroup, ['FLUSHALL']].entries()) {
+    await site.stop();
+    await redis.cli(...forget);
+    await send([`${round}`]);
+    const valve = await start();
+    await until(() => seen.includes(`valve ${round}`));
+    // The broker has read the acknowledgement once it answers a later packet.
+    await valve.publishAsync('done', '', { qos: 1 });
+  }
+  assert.deepEqual(seen, ['valve 0', 'valve 1', 'valve 2']);
+});

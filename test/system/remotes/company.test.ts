@@ -50,7 +50,13 @@ describe("in a company's network", { concurrency: true }, () => {
     await (await openSource(withOptions('start=latest'), place)).close();
     await send(['while away']);
     await using source = await openSource(withOptions('start=latest'), place);
-    assert.equal(`${(await source.take(1))[0].payload}`, 'while away');
+    const [{ payload, recordTimeMs }] = await source.take(1);
+    assert.equal(`${payload}`, 'while away');
+    await using renewed = await openSource(withOptions('start=latest'), place, {
+      name: 'forgotten',
+      unreadSinceMs: recordTimeMs,
+    });
+    assert.equal(`${Buffer.from((await renewed.take(1))[0].payload)}`, 'while away');
   });
 
   test('start=latest works in a group that has another member', async () => {

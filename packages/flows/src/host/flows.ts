@@ -154,8 +154,8 @@ export class Flows {
     this.#timer?.cancel();
     await this.#assignJobs();
     await this.#threads.close();
-    // This save only spares a site one refill, so the stop does not wait for it.
-    if (this.#host.state.flows.values().some(({ accepted }) => accepted))
+    // This save only spares a site one refill, or a source some repeats, so the stop does not wait for it.
+    if (this.#host.state.flows.values().some(one => one.accepted ?? one.unreadSince))
       this.#host.state.save().catch(() => {});
   }
 

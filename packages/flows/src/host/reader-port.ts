@@ -265,6 +265,19 @@ export class ReaderPort implements FlowPort {
     return this.#parts.state.of(this.#flow.name).source === null;
   }
 
+  async unreadSince(source: string): Promise<number | undefined> {
+    const { unreadSince } = this.#parts.state.of(this.#flow.name);
+    return unreadSince?.source === source ? unreadSince.timeMs : undefined;
+  }
+
+  async noteUnreadSince(source: string, timeMs: number, saves: boolean): Promise<void> {
+    const { state } = this.#parts;
+    const saved = state.flows.get(this.#flow.name);
+    if (saved !== undefined) saved.unreadSince = { source, timeMs };
+    // On a full disk the next save includes this change.
+    if (saves) await state.save().catch(() => {});
+  }
+
   async report(role: Role, outage: Outage | null): Promise<void> {
     if (this.#stop.aborted) return;
     const { monitor, state, onConnection } = this.#parts;

@@ -10,6 +10,8 @@ export interface SavedFlow {
   pauseReason: string | null;
   /** The place at a remote where the flow has a session or a consumer. */
   source: Endpoint | null;
+  /** With `start=latest`: the flow has read or skipped the records of `source` before `timeMs`. */
+  unreadSince?: { source: string; timeMs: number } | undefined;
   /** The `from` and `to` for which the retained messages were queued for a centre's present session. */
   refilled?: string | undefined;
   /** Absent unless the flow has connected to a centre. After a crash it may be out of date. */

@@ -83,6 +83,8 @@ export interface FlowContext {
   readonly previousPlace?: string;
   /** Sources: the flow has never read with this data, although the remote may have its session. */
   readonly isFirstRead?: boolean;
+  /** Sources with `start=latest`: the record time at which to go on if the remote has lost the position. */
+  readonly unreadSinceMs?: number | undefined;
   /** Reports that the connection was lost, even if no call is in progress. */
   readonly onLost?: (error: Error) => void;
   /** Sources: reports messages that came faster than they were read and will not come again. */

@@ -114,6 +114,10 @@ export interface FlowPort extends BirthSource {
   previousPlace(): Promise<string | undefined>;
   /** Whether the flow has never read from a remote with this data. */
   isFirstRead(): Promise<boolean>;
+  /** The time of the last `noteUnreadSince`, if that was about the same source. */
+  unreadSince(source: string): Promise<number | undefined>;
+  /** Notes that the source's earlier records are read or skipped. Unless `saves`, a later save stores that. */
+  noteUnreadSince(source: string, timeMs: number, saves: boolean): Promise<void>;
   /** Tells how one end of the flow is; null: it works. */
   report(role: Role, outage: Outage | null): Promise<void>;
   /** Shows the message of a request that has long had no answer; null: there is none any more. */

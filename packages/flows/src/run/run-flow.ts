@@ -2,6 +2,7 @@
  * Runs one flow. Its source, if it is a remote, fills the flow's queue in the broker. Its target
  * drains that queue through the rule. The two ends connect, fail and recover on their own.
  */
+
 import { type Clock, sleep } from '@godwit/runtime';
 import { Pace } from '@godwit/runtime/internal';
 import { parseRemoteUrl } from '../config/remote-address.ts';
@@ -10,6 +11,7 @@ import { openDecoder } from '../decode/open-decoder.ts';
 import type { Rebirths } from '../decode/rebirths.ts';
 import { SharedCredentials } from '../remotes/credentials/shared-credentials.ts';
 import type { RemoteKind, Source, SourceRecord, Target } from '../remotes/remote.ts';
+import { startsAtLatest } from '../remotes/url-options.ts';
 import { parseEndpoint } from '../rules/endpoint.ts';
 import { Rule } from '../rules/rule.ts';
 import { Throttle } from '../rules/throttle.ts';
@@ -17,6 +19,7 @@ import { type Batch, BatchBuilder, type OutputBounds, type RuleParts } from './b
 import { BatchWriter } from './batch-writer.ts';
 import { Evidence } from './evidence.ts';
 import type { FlowPort, FlowRunner } from './flow-port.ts';
+import { openFromLatest } from './from-latest.ts';
 import { keepConnected, type RemoteAttempt, type Run, Stuck } from './keep-connected.ts';
 import { localTarget, roomRetryMs } from './local-target.ts';
 import { LoopMarks } from './loop-marks.ts';
@@ -201,12 +204,16 @@ function runSource(run: Run, kind: RemoteKind): Promise<void> {
   const { place } = parseEndpoint(run.job.flow.from);
   return keepConnected<Source>(run, {
     role: 'source',
-    open: async (remote, context) =>
-      kind.openSource!(remote!, place, {
-        ...context,
-        previousPlace: await run.port.previousPlace(),
-        isFirstRead: await run.port.isFirstRead(),
-      }),
+    open(remote, context) {
+      const open = async (unreadSinceMs?: number): Promise<Source> =>
+        kind.openSource!(remote!, place, {
+          ...context,
+          unreadSinceMs,
+          previousPlace: await run.port.previousPlace(),
+          isFirstRead: await run.port.isFirstRead(),
+        });
+      return startsAtLatest(remote!) ? openFromLatest(run, remote!, open) : open();
+    },
     async serve(source, { signal, up, finish }) {
       up(false);
       while (!signal.aborted) {

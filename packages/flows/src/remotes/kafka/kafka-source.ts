@@ -42,7 +42,8 @@ export async function openKafkaSource(
   consumer.on('error', fail);
   try {
     const partitions = await withTimeout(flow, countPartitions);
-    if (startsAtLatest(remote)) await withTimeout(flow, () => skipOldRecords(consumer, topic));
+    if (startsAtLatest(remote))
+      await withTimeout(flow, () => skipOldRecords(consumer, topic, flow.unreadSinceMs));
     const stream = await withTimeout(flow, () =>
       consumer.consume({ topics: [topic], mode: 'committed', fallbackMode: 'earliest' }),
     );
@@ -102,13 +103,19 @@ function newConsumer(options: BaseOptions, remote: RemoteConfig, flow: FlowConte
 /**
  * Commits the topic's end if the group has no offset in it. The library's own mode `latest` would
  * also skip what arrives during a restart before the first commit, and the start of a new partition.
+ * @param sinceMs the records from this time on are not skipped
  */
-async function skipOldRecords(consumer: Consumer, topic: string): Promise<void> {
+async function skipOldRecords(consumer: Consumer, topic: string, sinceMs?: number): Promise<void> {
   const ends = (await consumer.listOffsets({ topics: [topic] })).get(topic)!;
   const committed = await consumer.listCommittedOffsets({
     topics: [{ topic, partitions: [...ends.keys()] }],
   });
   if (committed.get(topic)?.some(offset => offset >= 0n)) return;
+  if (sinceMs !== undefined) {
+    const found = await consumer.listOffsets({ topics: [topic], timestamp: BigInt(sinceMs) });
+    for (const [partition, offset] of found.get(topic)!.entries())
+      if (offset >= 0n) ends[partition] = offset;
+  }
   // Only a member may commit for a group that has members.
   consumer.topics.track(topic);
   await consumer.joinGroup({});

@@ -69,6 +69,10 @@ async function prepareConsumer(
       durable_name: name,
       filter_subject: subject,
       deliver_policy: start,
+      ...(flow.unreadSinceMs !== undefined && {
+        deliver_policy: DeliverPolicy.StartTime,
+        opt_start_time: new Date(flow.unreadSinceMs).toISOString(),
+      }),
       ack_policy: AckPolicy.Explicit,
       ack_wait: nanos(ackWaitMs),
       max_ack_pending: unacknowledgedMax,

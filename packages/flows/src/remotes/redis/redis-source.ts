@@ -20,10 +20,30 @@ export function openRedisSource(
 ): Promise<Source> {
   const [type, name] = splitPlace(place);
   const group = remote.urls[0].searchParams.get('group') ?? flowId(flow);
-  return connectRedis(remote, name, flow, connection =>
+  return connectRedis(remote, name, flow, async connection =>
     type === 'channel'
       ? channelSource(connection, name, flow)
-      : streamSource(connection, name, group, startsAtLatest(remote) ? '$' : '0', flow),
+      : streamSource(
+          connection,
+          name,
+          group,
+          startsAtLatest(remote) ? await latestId(connection, name, flow) : '0',
+          flow,
+        ),
+  );
+}
+
+/** The id after which a new group begins with `start=latest`. */
+async function latestId(
+  { command }: RedisConnection,
+  key: string,
+  { unreadSinceMs }: FlowContext,
+): Promise<string> {
+  if (unreadSinceMs === undefined) return '$';
+  // An id made from the time alone could lie ahead of entries that are still to come.
+  return command<Entry[]>('XREVRANGE', key, `${unreadSinceMs - 1}`, '-', 'COUNT', '1').then(
+    ([entry]) => String(entry?.[0] ?? '0'),
+    (error: Error) => (error.message.includes('NOPERM') ? '$' : Promise.reject(error)),
   );
 }
 
