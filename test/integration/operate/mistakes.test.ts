@@ -179,6 +179,14 @@ for (const [title, toml] of [
       equal(site.log.match(/remoteAddress/g)!.length, 1);
     });
 
+    test('a health check with a TLS handshake counts as no refusal', async () => {
+      const totals = async () => (await site.api('/metrics')).match(/^godwit_refusals_total.*/gm);
+      const before = await totals();
+      for (const name of ['mqtts', 'wss'] as const)
+        await site.refusalOf(() => site.send(name, 'openssl s_client -connect 127.0.0.1:PORT'));
+      deepEqual(await totals(), before);
+    });
+
     for (const scheme of types) {
       test(`MQTT.js with ${scheme}:// is told its port`, async () => {
         for (const [at, type] of types.entries()) {

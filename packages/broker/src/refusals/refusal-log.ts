@@ -5,7 +5,7 @@
 
 import { ReasonCode } from '@godwit/protocol';
 import { type Clock, callGuarded, warnOnce } from '@godwit/runtime';
-import { BoundedMap, sentNothing } from '@godwit/runtime/internal';
+import { BoundedMap, closedAfterTls, sentNothing } from '@godwit/runtime/internal';
 import { EventRecord } from '../events/event-record.ts';
 import { type EventSection, entriesMax, type SectionRules } from '../events/event-section.ts';
 import { causeOf, causes, type RefusalCause } from './causes.ts';
@@ -205,8 +205,7 @@ export class RefusalLog {
         detail: note!.detail,
         untilMs: this.#clock.monotonicMs() + loginFailureMs,
       };
-    this.add(kind, cause, client);
-    this.#notes.delete(noteKey(client, ''));
+    this.#addEnd(kind, cause, client, note?.detail);
     return cause;
   }
 
@@ -219,7 +218,14 @@ export class RefusalLog {
   closedEarly(remoteAddress: string, cause: RefusalCause, detail: string): void {
     const client = { clientId: '', remoteAddress };
     this.note(client, { cause, detail });
-    this.add('connect', cause, client);
+    this.#addEnd('connect', cause, client, detail);
+  }
+
+  #addEnd(kind: RefusalKind, cause: RefusalCause, client: RefusedClient, detail = ''): void {
+    // A balancer's health check looks like a device that distrusts the certificate. Neither was refused.
+    if (cause === 'handshake' && detail.includes(closedAfterTls))
+      this.#write(kind, cause, client, '', 1);
+    else this.add(kind, cause, client);
     this.#notes.delete(noteKey(client, ''));
   }
 
