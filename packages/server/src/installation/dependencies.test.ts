@@ -4,9 +4,11 @@ import fs from 'node:fs';
 import { type TestContext, test } from 'node:test';
 import { Fixture } from '@godwit/testkit/fixture';
 import { type Config, defaultConfig } from '../config/config.ts';
+import { readInstallationNote } from '../data/installation-note.ts';
 import { replaceBuiltin } from '../testing/replace-builtin.ts';
 import { certbotLink } from './certbot-files.ts';
 import { namedFiles, neededFolders, outsideNeeds, setupFiles } from './find-files.ts';
+import { saveInstallation } from './save-installation.ts';
 
 const configFile = '/etc/godwit/godwit.toml';
 const skip = process.platform !== 'linux' && 'the service needs Linux';
@@ -58,6 +60,7 @@ const rows: [dropIn: string, config: object, expected: string[]][] = [
   ['ExecStart=godwit serve --set acl.file=@/key', {}, ['file @/key']],
   ['LoadCredential=all:@/keys', {}, ['file @/keys/a']],
   ['LoadCredential=token', {}, ['file /etc/credstore/token']],
+  ['InaccessiblePaths=@/key /srv/private', {}, ['folder /srv/private']],
   ['BindReadOnlyPaths=@/key:/key', {}, ['file @/key']],
   [
     'ReadWritePaths="/srv/a b" -/backup \\\r\n /run/x +/srv/c',
@@ -129,3 +132,38 @@ test('a certificate that setup has ordered brings the settings that copy it', { 
     'certbot with its plugins and hooks',
   ]);
 });
+
+for (const [closed, lacks] of [
+  ['accounts/key.json', 0],
+  ['cert', 1],
+] as const) {
+  test(`a backup beside certbot lacks ${lacks} files if it may not read ${closed}`, {
+    skip,
+  }, async t => {
+    const site = new Fixture(t);
+    for (const name of ['accounts/key.json', 'archive/x/cert1.pem', 'backup/data', 'godwit.toml'])
+      site.write(name, '');
+    fs.symlinkSync('archive/x/cert1.pem', site.path('cert'));
+    const { readFileSync } = fs;
+    replaceBuiltin(site, fs, {
+      readFileSync(path: string, encoding: BufferEncoding) {
+        if (path === site.path(closed))
+          throw Object.assign(new Error('closed'), { code: 'EACCES' });
+        return readFileSync(path, encoding);
+      },
+    } as object);
+    const backup = { folder: site.path('backup'), installation: 'plain' };
+    const changes: object = {
+      listeners: [{ cert: site.path('cert') }],
+      storage: { dataDir: site.folder, backup },
+    };
+    const leftOut = await saveInstallation(
+      backup.folder,
+      { ...defaultConfig, ...changes },
+      site.path('godwit.toml'),
+    );
+    equal(leftOut.length, lacks, leftOut.join());
+    const { needs } = (await readInstallationNote(backup.folder))!;
+    equal(needs!.join().includes("certbot's own files"), lacks === 0);
+  });
+}

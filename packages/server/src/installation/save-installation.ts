@@ -13,7 +13,7 @@ import {
   plainName,
 } from '../data/installation-note.ts';
 import { accounts } from './accounts.ts';
-import { certbotLink } from './certbot-files.ts';
+import { certbotFiles, certbotLink } from './certbot-files.ts';
 import { foldersAbove, namedFiles, neededFolders, outsideNeeds, setupFiles } from './find-files.ts';
 import {
   checkedInstallation,
@@ -26,10 +26,12 @@ import { overridesOf } from './overrides.ts';
 import { matchesIn } from './read-files.ts';
 import { encrypt, plain } from './recovery-key.ts';
 import { type RootCopies, readRootCopies, rootCopiesFile, setupIdOf } from './root-copies.ts';
-import { unitFolders, unitNeeds, unitsOf } from './unit-files.ts';
+import { hiddenPaths, unitFolders, unitNeeds, unitsOf } from './unit-files.ts';
 
 /** Upper bound on the size of all files together, because they are encrypted in memory. */
 const filesMibMax = 32;
+/** A restored broker starts without certbot's own files, so a backup that lacks them has not failed. */
+const certbotNeed = `certbot's own files (to include them, repeat "godwit setup --backup" as root)`;
 
 /**
  * A file that cannot be read does not fail the backup, because the data is worth saving without it.
@@ -95,9 +97,15 @@ function collectFiles(
   configFile: string,
   config: Config,
   publicKey: string,
-): Pick<Installation, 'files' | 'leftOut'> {
-  const copies = readRootCopies(configFile, publicKey)?.files ?? [];
-  const needed = new Set([...setupFiles(configFile, config), ...namedFiles(configFile, config)]);
+): Pick<Installation, 'files' | 'leftOut' | 'needs'> {
+  const named = namedFiles(configFile, config);
+  const needed = new Set([...setupFiles(configFile, config), ...named]);
+  // The setup of version 0.6.0 has copied the hidden files too.
+  const hidden = hiddenPaths(configFile).filter(path => !needed.has(path));
+  const copies =
+    readRootCopies(configFile, publicKey)?.files.filter(one => !hidden.includes(one.path)) ?? [];
+  const onlyForRenewal = certbotFiles(named).filter(path => !named.includes(path));
+  const needs: string[] = [];
   const files: SavedFile[] = [];
   const leftOut: string[] = [];
   let roomBytes = filesMibMax * 1024 ** 2;
@@ -121,17 +129,18 @@ function collectFiles(
       const copy = code === 'EACCES' && copies.find(one => one.path === path);
       // In a closed folder, the broker cannot see whether the copy is current.
       if (copy && (!stats || secondsOf(stats) === copy.modifiedSeconds)) files.push(copy);
+      else if (onlyForRenewal.includes(path)) needs.push(certbotNeed);
       else if (code === 'EACCES')
         leftOut.push(`${path} (the broker may not read it, and has no current copy)`);
       else if (code !== 'ENOENT') leftOut.push(`${path} (${message})`);
       else if (needed.has(path)) leftOut.push(`${path} (it does not exist)`);
     }
   }
-  return { files, leftOut };
+  return { files, leftOut, needs };
 }
 
 function collect(configFile: string, config: Config, publicKey: string): Installation {
-  const { files, leftOut } = collectFiles(configFile, config, publicKey);
+  const { files, leftOut, needs = [] } = collectFiles(configFile, config, publicKey);
   const dataDir = resolve(config.storage.dataDir!);
   const copies = readRootCopies(configFile, publicKey);
   const needed = neededFolders(configFile, config, copies?.neededFolders).filter(path =>
@@ -154,7 +163,7 @@ function collect(configFile: string, config: Config, publicKey: string): Install
     leftOut,
     neededFolders: needed,
     groups: unitsOf(configFile).length > 0 ? serviceGroups() : [],
-    needs: [...new Set([...(copies?.needs ?? []), ...outsideNeeds(configFile, config)])],
+    needs: [...new Set([...(copies?.needs ?? []), ...outsideNeeds(configFile, config), ...needs])],
   };
 }
 

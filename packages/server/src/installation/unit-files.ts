@@ -51,7 +51,12 @@ export function unitAssignments(configFile: string): [name: string, value: strin
 
 /** The folders without which systemd does not start the service. */
 export function unitFolders(configFile: string): string[] {
-  return mountedPaths(configFile).filter(path => !isFile(path));
+  return [...mountedPaths(configFile), ...hiddenPaths(configFile)].filter(path => !isFile(path));
+}
+
+/** The paths that systemd hides from the service. Their content is no part of the installation. */
+export function hiddenPaths(configFile: string): string[] {
+  return pathsOf(configFile, 'InaccessiblePaths');
 }
 
 /** Describes each program, unit, disk, user or credential that the units need and no backup can hold. */
@@ -79,9 +84,13 @@ function environmentFiles(configFile: string): string[] {
     .flatMap(path => (/[*?[]/.test(path) ? globSync(path) : path));
 }
 
-/** The paths that systemd mounts or enters for the service, except the optional ones that begin with `-`. */
+/** The paths that systemd mounts or enters for the service. */
 function mountedPaths(configFile: string): string[] {
-  const settings = '(?:ReadWrite|ReadOnly|Inaccessible|Bind|BindReadOnly)Paths|WorkingDirectory';
+  return pathsOf(configFile, '(?:ReadWrite|ReadOnly|Bind|BindReadOnly)Paths|WorkingDirectory');
+}
+
+/** The paths of some settings, except the optional ones that begin with `-`. */
+function pathsOf(configFile: string, settings: string): string[] {
   return valuesOf(configFile, settings)
     .flatMap(wordsOf)
     .flatMap(word => /^\+?(\/[^:]*)/.exec(word)?.[1] ?? []);
