@@ -1,5 +1,9 @@
 #!/bin/sh
 # The image's entry point. Without a command, it serves with the first configuration that exists.
+# The data's volume remembers the defaults with which it has begun. A configuration's own key wins.
+defaults=/var/lib/godwit/defaults
+use_defaults() { if [ -r $defaults ]; then export GODWIT_DEFAULTS="${GODWIT_DEFAULTS-$(cat $defaults)}"; fi; }
+use_defaults
 [ $# -eq 0 ] || exec godwit "$@"
 # Only a warning, because Compose mounts this folder even if it holds no configuration.
 if [ -d /etc/godwit-compose ] && [ ! -x /etc/godwit-compose ]; then
@@ -8,18 +12,22 @@ if [ -d /etc/godwit-compose ] && [ ! -x /etc/godwit-compose ]; then
 fi
 # The first start makes the configuration, if a first user is given. Later starts ignore these variables.
 if [ -n "$GODWIT_FIRST_USER" ] && [ ! -e /etc/godwit-compose/godwit.toml ] && [ ! -e /etc/godwit/godwit.toml ]; then
-  if [ -n "$GODWIT_FIRST_PASSWORD_FILE" ]; then
-    GODWIT_FIRST_PASSWORD=$(cat "$GODWIT_FIRST_PASSWORD_FILE") || exit
-  fi
-  if [ -z "$GODWIT_FIRST_PASSWORD" ]; then
+  if [ -z "$GODWIT_FIRST_PASSWORD$GODWIT_FIRST_PASSWORD_FILE" ]; then
     echo 'godwit: GODWIT_FIRST_USER needs GODWIT_FIRST_PASSWORD or GODWIT_FIRST_PASSWORD_FILE' >&2
     exit 2
   fi
   # A container's first process ignores a signal that it does not trap. The shell lets setup finish first.
   trap 'exit 143' TERM INT
   # GODWIT_SETUP has further options, which replace the earlier ones.
-  printf '%s\n' "$GODWIT_FIRST_PASSWORD" | godwit setup --no-service --dir /etc/godwit \
-    --reach lan --tls none --user "$GODWIT_FIRST_USER" $GODWIT_SETUP || exit
+  setup() {
+    godwit setup --no-service --dir /etc/godwit --reach lan --tls none --user "$GODWIT_FIRST_USER" $GODWIT_SETUP
+  }
+  # Setup reads the file itself, because a variable cannot hold UTF-16.
+  if [ -n "$GODWIT_FIRST_PASSWORD_FILE" ]; then
+    setup < "$GODWIT_FIRST_PASSWORD_FILE" || exit
+  else
+    printf '%s\n' "$GODWIT_FIRST_PASSWORD" | setup || exit
+  fi
 fi
 unset GODWIT_FIRST_PASSWORD
 for file in /etc/godwit-compose/godwit.toml /etc/godwit/godwit.toml; do
@@ -27,8 +35,6 @@ for file in /etc/godwit-compose/godwit.toml /etc/godwit/godwit.toml; do
 done
 # The broker reports a folder that this user cannot enter, instead of starting without its file.
 [ -x /etc/godwit ] || exec godwit serve --config $file
-# Without a configuration, the data's volume remembers the defaults with which it has begun.
-defaults=/var/lib/godwit/defaults
 if [ -w /var/lib/godwit ] && ! ls /var/lib/godwit | grep -qvx lost+found; then echo 0.6 > $defaults; fi
-if [ -r $defaults ]; then export GODWIT_DEFAULTS="${GODWIT_DEFAULTS-$(cat $defaults)}"; fi
+use_defaults
 exec godwit serve --host 0.0.0.0 --data-dir /var/lib/godwit

@@ -57,3 +57,14 @@ test('a volume keeps the defaults with which it has begun', async t => {
   deepEqual([await startImage(fresh), await startImage(older)], ['0.6', '']);
   equal(await startImage(fresh, 'GODWIT_DEFAULTS='), '');
 });
+
+test('the defaults of a volume outlast a restore and a new configuration', async t => {
+  const [old, next] = [new Site(t), new Site(t)];
+  const defaults = await startImage(old);
+  await old.start('[storage]\ndataDir = "@/var/lib"');
+  await godwit(['store', 'backup', old.path('var/lib'), old.path('backup')]);
+  await godwit(['store', 'restore', next.path('var/lib'), old.path('backup')]);
+  equal(await startImage(next), defaults);
+  next.write('etc/godwit.toml', '');
+  equal(await startImage(next), defaults);
+});
