@@ -100,3 +100,18 @@ suite('password file', { timeout: suiteMs }, () => {
     }
   });
 });
+
+test('a password on standard input may be UTF-16, and a blank at its end is named', async t => {
+  const site = new Site(t);
+  const command = site.spawn(process.execPath, [
+    launcher,
+    'passwd',
+    '-c',
+    site.path('users'),
+    'ada',
+  ]);
+  const { stderr } = await command.input(Buffer.from('\uFEFFsécret \r\n\r\n', 'utf16le')).outcome;
+  match(stderr, /ends with a blank/);
+  await site.start('[[authenticators]]\ntype = "password"\nfile = "@/users"');
+  await site.connect('ada', { username: 'ada', password: 'sécret ' });
+});

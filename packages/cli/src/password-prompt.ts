@@ -1,5 +1,6 @@
 /** Reads a password from a hidden prompt, or from one line of standard input. */
 import { createInterface } from 'node:readline';
+import { utf16Of } from '@godwit/runtime/text-file';
 import { linesOf } from './lines.ts';
 import { UsageError } from './usage-error.ts';
 
@@ -27,12 +28,21 @@ export async function promptedRecoveryKey(): Promise<string> {
 
 /** A command may need two passwords: that of its login, then a new one. */
 async function nextLine(): Promise<string> {
-  pipedLines ??= linesOf(process.stdin);
+  pipedLines ??= linesOf(asUtf8(process.stdin));
   process.stdin.ref?.();
   const { value } = await pipedLines.next();
   // A pipe that stays open must not keep the command from ending. A file has no `unref`.
   process.stdin.unref?.();
   return new TextDecoder().decode(value ?? undefined).replace(/\r$/, '');
+}
+
+/** Converts UTF-16, in which Windows PowerShell saves files. Other bytes pass unchanged. */
+async function* asUtf8(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
+  let decoder: InstanceType<typeof TextDecoder> | false | undefined;
+  for await (const chunk of chunks) {
+    decoder ??= utf16Of(chunk) !== undefined && new TextDecoder(utf16Of(chunk));
+    yield decoder ? Buffer.from(decoder.decode(chunk, { stream: true })) : chunk;
+  }
 }
 
 /** Reads a line from the terminal without echo. */
@@ -57,5 +67,9 @@ function checked(password: string): string {
   if (password.length > lengthMax) {
     throw new UsageError(`the password has more than ${lengthMax} characters`);
   }
+  if (source !== '' && /\s$/.test(password))
+    process.stderr.write(
+      `warning: the password${source} ends with a blank, which counts as part of it\n`,
+    );
   return password;
 }

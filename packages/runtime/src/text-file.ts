@@ -42,14 +42,17 @@ export function processUser(): string {
   }
 }
 
+/** The kind of UTF-16 with which a text begins; undefined for other encodings. */
+export function utf16Of([first, second]: Uint8Array): 'utf-16le' | 'utf-16be' | undefined {
+  if ((first === 0xff && second === 0xfe) || (first !== 0 && second === 0)) return 'utf-16le';
+  return (first === 0xfe && second === 0xff) || (first === 0 && second > 0)
+    ? 'utf-16be'
+    : undefined;
+}
+
 function decoded(bytes: Buffer): string {
-  const [first, second] = bytes;
-  if ((first === 0xff && second === 0xfe) || (first !== 0 && second === 0)) {
-    return new TextDecoder('utf-16le').decode(bytes);
-  }
-  if ((first === 0xfe && second === 0xff) || (first === 0 && second > 0)) {
-    return new TextDecoder('utf-16be').decode(bytes);
-  }
+  const utf16 = utf16Of(bytes);
+  if (utf16 !== undefined) return new TextDecoder(utf16).decode(bytes);
   if (isUtf8(bytes)) return bytes.toString();
   const windows = new TextDecoder('windows-1252');
   return bytes.toString('latin1').replace(/[^\n]+/g, raw => {

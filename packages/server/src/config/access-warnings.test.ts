@@ -1,4 +1,5 @@
 import { deepEqual, equal, match } from 'node:assert/strict';
+import { writeFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { type Config, defaultConfig } from '../index.ts';
 import { callApi } from '../testing/call-api.ts';
@@ -59,4 +60,28 @@ test('the start, a reload and the API report each warning once', async () => {
   equal(items.length, 2);
   for (const { message } of items)
     equal(site.lines.filter(line => line.includes(message)).length, 1);
+});
+
+test('a secret that ends with a blank gets a warning, in any encoding', t => {
+  const site = new ServerSite(t);
+  const file = site.path('secret');
+  const remotes = { r: { passwordFile: file } };
+  for (const [text, ...expected] of [
+    ['a b\r\n', false, false, false],
+    ['a\n\n', true, false, false],
+    ['a \n', true, true, true],
+  ] as const) {
+    for (const encoding of ['utf8', 'utf16le'] as const) {
+      writeFileSync(file, text, encoding);
+      const warnings = [
+        warningsOf({ secretFile: file }, {}),
+        warningsOf({ bindPasswordFile: file }, {}),
+        warningsOf({}, { remotes }),
+      ];
+      deepEqual(
+        warnings.map(one => one.includes('ends with a blank')),
+        expected,
+      );
+    }
+  }
 });

@@ -1,4 +1,6 @@
-/** Finds the authenticators that are valid, but let in more than their operator may expect. */
+/** Finds the authenticators that are valid, but let in more than their operator may expect, and doubtful secrets. */
+import { statSync } from 'node:fs';
+import { readTextFile } from '@godwit/runtime/text-file';
 import type { AuthenticatorConfig, Config } from './config.ts';
 
 /** The claims by which issuers say which application a token is for. */
@@ -14,13 +16,35 @@ const clientsOfType: Readonly<Record<AuthenticatorConfig['type'], string>> = {
   sql: 'the users of this database',
 };
 
-/** One sentence for each risk, beginning with its authenticator's place in the configuration. */
+/** One sentence for each risk, beginning with its place in the configuration. */
 export function accessWarnings(config: Config): string[] {
-  return config.authenticators.flatMap((one, at) =>
-    [withoutRules(one, config), anyAudience(one), weakPasswords(one)].flatMap(text =>
-      text === null ? [] : `authenticators.${at}: ${text}`,
-    ),
+  const authenticators = config.authenticators.flatMap((one, at) =>
+    [
+      withoutRules(one, config),
+      anyAudience(one),
+      weakPasswords(one),
+      blankEnd(one.secretFile, /\r?\n$/),
+      blankEnd(one.bindPasswordFile),
+    ].flatMap(text => (text === null ? [] : `authenticators.${at}: ${text}`)),
   );
+  const remotes = Object.entries(config.remotes ?? {}).flatMap(([name, { passwordFile }]) => {
+    const text = blankEnd(passwordFile);
+    return text === null ? [] : `remotes.${name}: ${text}`;
+  });
+  return [...authenticators, ...remotes];
+}
+
+/** @param ignored the end of the file that its reader removes */
+function blankEnd(file: string | undefined, ignored = /[\r\n]+$/): string | null {
+  try {
+    // Reading a pipe would take the secret away from its reader.
+    if (file === undefined || !statSync(file).isFile()) return null;
+    if (!/\s$/.test(readTextFile(file).replace(ignored, ''))) return null;
+    return `${file} ends with a blank or a blank line, which counts as part of the secret; remove it unless you mean that`;
+  } catch {
+    // The secret's reader reports a file that cannot be read.
+    return null;
+  }
 }
 
 function withoutRules(one: AuthenticatorConfig, { acl, auth, listeners }: Config): string | null {
