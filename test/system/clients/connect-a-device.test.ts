@@ -127,8 +127,9 @@ async function tryProgram(fixture: Fixture, language: string, hasTls: boolean): 
   await becomes('online');
   await device.stop();
   await becomes('offline');
+  await watcher.publishAsync(`devices/${name}/command`, Buffer.of(0xff, 0xfe), { qos: 1 });
   await type(sendCommand, name);
-  await start().says(/command: open/);
+  await start().says(/command: (b')?open/);
   await becomes('online');
   await watcher.subscribeAsync(`devices/${name}/+`);
   await until(() => seen.includes(`${topic} online`));
