@@ -6,7 +6,8 @@ import { test } from 'node:test';
 import { Fixture } from '@godwit/testkit/fixture';
 import { version } from '../../tools/distribution/workspace.ts';
 import { packArchives } from '../support/archives.ts';
-import { checkLibrary } from '../system/install/library-job.ts';
+import { checkLibrary, checkLibraryOn } from '../system/install/library-job.ts';
+import { oldNode } from '../system/install/npm-packages.ts';
 
 test('the library is small, and works with import and require', { timeout: 900_000 }, async t => {
   const fixture = new Fixture(t);
@@ -22,4 +23,8 @@ test('the library is small, and works with import and require', { timeout: 900_0
   const types = fixture.path('node_modules/@godwit/broker/code/types/broker/broker.d.ts');
   match(readFileSync(types, 'utf8'), /@deprecated Internal\.\s+\*\/\s+reserveMemory/);
   await checkLibrary(folder);
+  const skip =
+    process.platform !== 'linux' && 'the older versions of Node are fetched only on Linux';
+  await t.test('on Node 22', { skip }, () => checkLibraryOn(oldNode('22.15.0'), folder, true));
+  await t.test('on Node 20, in memory', { skip }, () => checkLibraryOn(oldNode(), folder, false));
 });

@@ -10,12 +10,18 @@ import { type Manifest, readManifest, writeManifest } from './workspace.ts';
 const client = '@godwit/client';
 const bundledClient = '@godwit/bundled-client';
 
-/** A CommonJS module that exports `connect` of the application's client, or else of `fallback`. */
-export const clientChooser = (fallback: string): string => `let name = '${client}';
+/**
+ * A CommonJS module that exports `connect` of the application's client, or else of `fallback`.
+ * @param commonJs replaces `fallback` on a Node that cannot `require` ESM
+ */
+export const clientChooser = (
+  fallback: string,
+  commonJs: string = fallback,
+): string => `let name = '${client}';
 try {
   require.resolve(name);
 } catch {
-  name = '${fallback}';
+  name = process.features.require_module ? '${fallback}' : '${commonJs}';
 }
 exports.connect = require(name).connect;
 `;

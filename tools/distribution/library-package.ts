@@ -2,7 +2,7 @@
  * The archive `@godwit/broker`: the broker with storage, logins and the test kit, joined into a few
  * files. It declares no dependencies, and has nothing of the command or the server.
  */
-import { cpSync, globSync, rmSync, writeFileSync } from 'node:fs';
+import { cpSync, globSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { build, type Plugin } from 'esbuild';
 import { addSmallCommonJsForJest } from './client-commonjs.ts';
@@ -10,8 +10,12 @@ import { copyDeclarations } from './client-declarations.ts';
 import { clientChooser, clientPeer, useChosenTypes } from './client-sharing.ts';
 import { addTypePaths, forwardEntries, markInternalMembers } from './command-package.ts';
 import { copyPackages } from './copy-packages.ts';
-import { deferNewerImports } from './old-node.ts';
+import { deferNewerImports, nodeCheck } from './old-node.ts';
+import { useStandIns } from './use-stand-ins.ts';
 import { readManifest, relativeWithSlashes, root, writeManifest } from './workspace.ts';
+
+/** An application cannot bring a second Node for a library, so this is older than the command's. */
+const oldestNode = '20.16';
 
 /** The offered entries, by package. Programs import `@godwit/auth` as `@godwit/broker/auth`. */
 const offered: Readonly<Record<string, readonly string[]>> = {
@@ -52,9 +56,11 @@ export async function assembleLibrary(folder: string): Promise<void> {
   writeManifest(folder, {
     ...manifest,
     ...clientPeer(manifest),
+    engines: { node: `>=${oldestNode}` },
     files: ['code', 'entries'],
     exports: { '.': exports['./broker'], './node': exports['./broker/node'], ...exports },
   });
+  writeFileSync(join(folder, 'entries/node-check.cjs'), nodeCheck(oldestNode));
   addTypePaths(folder);
   cpSync(join(sourceOf('broker'), 'README.md'), join(folder, 'README.md'));
   cpSync(join(root, 'LICENSE'), join(folder, 'LICENSE'));
@@ -69,6 +75,10 @@ async function writeCode(code: string): Promise<void> {
   const modules = join(code, 'node_modules');
   const names = Object.keys(offered).map(name => `@godwit/${name}`);
   copyPackages(names, code, { optionalLibraries: false, declarations: true });
+  for (const name of globSync('@godwit/*/dist/**/*.js', { cwd: modules })) {
+    const file = join(modules, name);
+    writeFileSync(file, useStandIns(name, readFileSync(file, 'utf8')));
+  }
   deferNewerImports(modules);
   await build({
     absWorkingDir: code,
@@ -83,6 +93,7 @@ async function writeCode(code: string): Promise<void> {
     splitting: true,
     format: 'esm',
     platform: 'node',
+    target: `node${oldestNode}`,
     // Names stay, for stack traces.
     minifyWhitespace: true,
     lineLimit: 120,
@@ -96,8 +107,12 @@ async function writeCode(code: string): Promise<void> {
   for (const file of globSync('!(ws)/**/*.{js,cjs,mjs}', { cwd: modules }))
     rmSync(join(modules, file));
   addSmallCommonJsForJest(code);
-  for (const dist of ['dist', 'cjs/dist'])
-    writeFileSync(join(code, dist, 'client.cjs'), clientChooser('./bundled-client.js'));
+  const bundled = './bundled-client.js';
+  writeFileSync(
+    join(code, 'dist/client.cjs'),
+    clientChooser(bundled, '../cjs/dist/bundled-client.js'),
+  );
+  writeFileSync(join(code, 'cjs/dist/client.cjs'), clientChooser(bundled));
 }
 
 /** Lets the test kit use the application's own client, if there is one. */

@@ -9,9 +9,10 @@ import { readManifest, root } from './workspace.ts';
 /** Exports of Node's modules that we import and that Node 18 lacks. */
 const newerNames = /\b(argon2|crc32|duplexPair|getCACertificates|hash)\b/;
 
+const commandNode = (readManifest(join(root, 'packages/cli')).engines as { node: string }).node;
+
 /** The text of a script that warns once. It writes at once, since the process may crash next. */
-export function nodeCheck(): string {
-  const { node } = readManifest(join(root, 'packages/cli')).engines as { node: string };
+export function nodeCheck(node: string = commandNode): string {
   const [major, minor] = node.match(/\d+/g)!;
   return `const { node = '', bun, deno } = globalThis.process?.versions ?? {};
 const [major, minor] = node.split('.').map(Number);

@@ -1,5 +1,5 @@
 /** Uses each part of the archive `@godwit/broker` in a project that has installed nothing else. */
-import { equal } from 'node:assert/strict';
+import { equal, rejects } from 'node:assert/strict';
 import { execFile } from 'node:child_process';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -50,4 +50,52 @@ export async function checkLibrary(cwd: string): Promise<void> {
   equal(await node('job.mjs'), 'on true');
   // With this flag, Node loads the CommonJS copy, as Jest does.
   equal(await node('--no-experimental-require-module', 'job.cjs'), 'on true');
+}
+
+const inMemory = `import { deepEqual, rejects } from 'node:assert/strict';
+const builtIns = [globalThis, Promise, Map, Symbol, Object.getPrototypeOf(Object.getPrototypeOf([].values()))];
+const names = () => builtIns.map(Object.getOwnPropertyNames);
+const before = names();
+const { createTestBroker } = await import('@godwit/broker/testing');
+const broker = await createTestBroker({ hooks: { authorizeSubscribe: async () => true } });
+const options = { clientId: 'lamp', session: { cleanStart: false, expiryMs: 60_000 } };
+const first = await broker.connect(options);
+await first.subscribe('lamp', { qos: 1 });
+await first.close();
+broker.publish('lamp', 'on', { qos: 1 });
+const next = await broker.connect(options);
+for await (const message of await next.subscribe('lamp', { qos: 1 })) {
+  console.log(message.text());
+  message.ack();
+  break;
+}
+await broker.close();
+const { argon2Hash } = await import('@godwit/broker/auth');
+await rejects(argon2Hash('x'), /An argon2id hash needs Node 24.7 or later/);
+deepEqual(names(), before);
+`;
+
+/** Runs the programs that {@link checkLibrary} has compiled on a Node before version 24. */
+export async function checkLibraryOn(
+  node: string,
+  cwd: string,
+  hasStorage: boolean,
+): Promise<void> {
+  const run = async (file: string): Promise<string> => {
+    const args = ['--disable-warning=ExperimentalWarning', file];
+    const { stdout, stderr } = await promisify(execFile)(node, args, { cwd });
+    return (stdout + stderr).trim();
+  };
+  writeFileSync(join(cwd, 'in-memory.mjs'), inMemory);
+  equal(await run('hello.mjs'), 'Hello, Godwit');
+  equal(await run('in-memory.mjs'), 'on');
+  for (const job of ['job.mjs', 'job.cjs']) {
+    if (hasStorage) equal(await run(job), 'on true');
+    else {
+      await rejects(run(job), /Storage on disk needs Node 22\.15 or later, and this is v20/);
+      const text = readFileSync(join(cwd, job), 'utf8').replace(/engine: await .*/, '');
+      writeFileSync(join(cwd, `memory-${job}`), text);
+      equal(await run(`memory-${job}`), 'on true');
+    }
+  }
 }

@@ -11,10 +11,10 @@ export function npmPackages(...packages: string[]): string {
   });
 }
 
-/** Returns the path of the oldest Node that the client supports. It cannot `require` ESM. */
-export function oldNode(): string {
+/** Returns the path of an older Node. The default is the oldest that the libraries support, which cannot `require` ESM. */
+export function oldNode(version = '20.16.0'): string {
   const name = `node-${process.platform}-${process.arch}`;
-  return join(npmPackages(`${name}@20.16.0`), 'node_modules', name, 'bin/node');
+  return join(npmPackages(`${name}@${version}`), 'node_modules', name, 'bin/node');
 }
 
 /** Returns the folder of the npm that is on the PATH. */
