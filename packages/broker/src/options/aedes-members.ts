@@ -33,11 +33,13 @@ const events: readonly [names: string[], advice: string][] = [
   [['error'], 'pass the option onFailure to createBroker'],
 ];
 
-function listen(event: string): never {
+function listen<Broker>(this: Broker, event: string): Broker {
   const advice = events.find(([names]) => names.includes(event))?.[1];
-  throw new TypeError(
-    `the broker emits no event '${event}'; ${advice ?? 'pass hooks to createBroker'}`,
-  );
+  const message = `the broker emits no event '${event}'; ${advice ?? 'pass hooks to createBroker'}`;
+  // Programs add a listener for errors as a precaution, and work without it.
+  if (event !== 'error') throw new TypeError(message);
+  reportUnknownName(message, false);
+  return this;
 }
 
 function unsubscribe(): never {
