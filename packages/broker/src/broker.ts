@@ -35,6 +35,7 @@ import { checkEntranceOptions, checkOptions } from './options/check-options.ts';
 import { publishArguments } from './options/publish-arguments.ts';
 import type { BrokerSubscription, SubscribeOptions } from './program/broker-subscription.ts';
 import { LocalSubscription } from './program/local-subscription.ts';
+import { SubscriptionHandle } from './program/subscription-handle.ts';
 import { type PublishedDurably, publishDurably } from './publishing/publish-durably.ts';
 import type { Reader, Readers } from './reader/reader.ts';
 import type { RefusalLog } from './refusals/refusal-log.ts';
@@ -130,6 +131,14 @@ export class Broker {
    */
   start(): Promise<void> {
     return this.#assembly.start();
+  }
+
+  /**
+   * Keeps the wills of {@link start} for the calls of {@link subscribe} before the first client.
+   * @internal
+   */
+  keepStartWills(): void {
+    this.#context.startWills.begin();
   }
 
   /**
@@ -236,7 +245,7 @@ export class Broker {
     if (none.length > 0)
       throw new TypeError('subscribe takes no callback; write broker.subscribe(filter).each(…)');
     if (this.#assembly.lifecycle.phase === 'closing') throw new Error('the broker is closed');
-    return new LocalSubscription(this.#context, filter, options);
+    return new SubscriptionHandle(new LocalSubscription(this.#context, filter, options));
   }
 
   /**

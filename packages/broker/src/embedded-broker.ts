@@ -63,6 +63,7 @@ export async function startBroker<Subclass extends EmbeddedBroker>(
   let broker: Subclass | undefined;
   try {
     broker = construct();
+    broker.keepStartWills();
     await broker.start();
     return broker;
   } catch (error) {

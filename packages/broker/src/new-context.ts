@@ -30,6 +30,7 @@ import { presencePrefix } from './presence/presence-record.ts';
 import type { BrokerSubscription } from './program/broker-subscription.ts';
 import { interceptions } from './program/interception.ts';
 import { stampSteps } from './publishing/stamper.ts';
+import { StartWills } from './publishing/start-wills.ts';
 import { RefusalLog } from './refusals/refusal-log.ts';
 import { type UnavailablePolicy, unavailablePolicies } from './refusals/temporary-refusal.ts';
 import { Retained } from './retained/retained.ts';
@@ -86,6 +87,7 @@ export interface BrokerParts {
   readonly retained: Retained;
   readonly sessions: SessionTable;
   /** The subscriptions of the embedding program that have not ended. */
+  readonly startWills: StartWills;
   readonly localSubscriptions: Set<BrokerSubscription>;
   readonly attributes: AttributeTable<Session>;
   readonly admission: Admission;
@@ -161,6 +163,7 @@ export function newContext(options: BrokerOptions): BrokerParts {
     refusesControlCharacters: options.topics?.controlCharacters === 'refuse',
     ...memoryHolders(clock, limits, metrics, random, options),
     sessions: new SessionTable(() => parts),
+    startWills: new StartWills(),
     localSubscriptions: new Set(),
     attributes: new AttributeTable(options.indexedAttributes ?? []),
     admission: new Admission({ clock, limits, metrics, load }, options.engine?.bans ?? null),

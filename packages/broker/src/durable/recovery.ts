@@ -222,7 +222,7 @@ export class Recovery {
     const { sessions, clock } = this.#context;
     const wills = await this.#durability.wills.load(this.#publishedWills);
     const newest = new Map(wills.map(([id, { clientId }]) => [clientId, id]));
-    for (const [id, { clientId, dueAtMs, will, origin }] of wills) {
+    for (const [id, { clientId, dueAtMs, will, origin, storedClient }] of wills) {
       const found = sessions.get(clientId);
       const isOwn = origin === undefined || origin.session === found?.durable?.number;
       const session = isOwn && newest.get(clientId) === id ? found : undefined;
@@ -235,6 +235,7 @@ export class Recovery {
       const owner = session ?? sessions.standIn(clientId);
       const pending = new PendingWill(owner, will, { ...nobody, clientId }, this.#publishWill);
       pending.id = id;
+      if (storedClient) pending.storedClient = storedClient;
       pending.storedAccount = origin?.account ?? null;
       if (origin === undefined) pending.record(dueAtMs);
       const wasConnected = dueAtMs === 0 && newest.get(clientId) === id;

@@ -5,7 +5,7 @@
  */
 import type { AcceptLog, Engine, Table } from '@godwit/storage';
 import { readWill, spareWillKey, writeWill } from '../format/will-record.ts';
-import type { WillRecord } from '../session/will.ts';
+import type { LiveWillRecord, WillRecord } from '../session/will.ts';
 
 export class WillStore {
   readonly #table: Table;
@@ -15,7 +15,7 @@ export class WillStore {
   /** Keys that a new will must not overwrite. */
   readonly #usedKeys = new Set<string>();
   /** The latest record of each will whose write is pending or was refused, by id. */
-  readonly #unsaved = new Map<number, Required<WillRecord>>();
+  readonly #unsaved = new Map<number, LiveWillRecord>();
   #lastId = 0;
   #lastPut: Promise<void> | undefined;
 
@@ -56,7 +56,7 @@ export class WillStore {
    * Writes a will's record. If the disk is full, {@link retry} writes it later.
    * @param canJoin the record may wait a few milliseconds for another write
    */
-  put(record: Required<WillRecord>, canJoin = false): void {
+  put(record: LiveWillRecord, canJoin = false): void {
     const { id } = record.origin;
     this.#unsaved.set(id, record);
     this.#lastPut = this.#table.put(this.#keys.get(id)!, writeWill(record), false, canJoin).then(

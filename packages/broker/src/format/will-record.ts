@@ -3,6 +3,8 @@
  * first two fields.
  *
  *     will     dueAtMs u48, a CONNECT of 5.0 with the will, [id u48, session u32, account in UTF-8]
+ *
+ * The CONNECT's password holds the stored client, if there is one. Versions up to 0.6.0 ignore it.
  */
 import {
   type ConnectPacket,
@@ -26,7 +28,13 @@ export function spareWillKey(id: number): string {
 }
 
 /** @throws RangeError for a will that no CONNECT can carry */
-export function writeWill({ clientId, dueAtMs, will, origin }: WillRecord): Uint8Array {
+export function writeWill({
+  clientId,
+  dueAtMs,
+  will,
+  origin,
+  storedClient,
+}: WillRecord): Uint8Array {
   const packet: ConnectPacket = {
     type: PacketType.connect,
     protocolVersion: 5,
@@ -34,6 +42,7 @@ export function writeWill({ clientId, dueAtMs, will, origin }: WillRecord): Uint
     keepAlive: 0,
     clientId,
     will,
+    password: storedClient,
   };
   const frame = encodePacket(packet, 5)!;
   const end = headBytes + frame.length;
@@ -54,8 +63,13 @@ export function readWill(bytes: Uint8Array): WillRecord {
   reader.push(bytes.subarray(headBytes));
   reader.next();
   const packet = decodePacket(reader.bytes, reader.header, reader.bodyStart, reader.end, 5);
-  const { clientId, will } = packet as ConnectPacket;
-  const record = { clientId, dueAtMs: readUint48(bytes, 0), will: will! };
+  const { clientId, will, password } = packet as ConnectPacket;
+  const record = {
+    clientId,
+    dueAtMs: readUint48(bytes, 0),
+    will: will!,
+    ...(password && { storedClient: password }),
+  };
   const end = headBytes + reader.end - reader.start;
   if (end === bytes.length) return record;
   const account = Buffer.from(bytes.subarray(end + originBytes)).toString();

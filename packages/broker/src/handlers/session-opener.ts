@@ -1,15 +1,24 @@
 /** Gives an authenticated client its session, negotiates the limits and sends CONNACK. */
 
-import { type ConnackPacket, type ConnectPacket, PacketType, ReasonCode } from '@godwit/protocol';
+import {
+  type ConnackPacket,
+  type ConnectPacket,
+  PacketType,
+  ReasonCode,
+  topicMatchesFilter,
+  type Will,
+} from '@godwit/protocol';
 import { serverKeepAlive } from '@godwit/protocol/internal';
 import type { Admission } from '../admission/admission.ts';
 import { type Connection, connectionOf } from '../connection/connection.ts';
 import { Phase } from '../connection/phase.ts';
+import { writeClient } from '../format/stored-client.ts';
 import { hookClient } from '../hooks/hook-arguments.ts';
 import type { ConnectRefusal } from '../hooks/hook-types.ts';
 import type { MemoryBudget } from '../load/memory-budget.ts';
 import type { Latencies } from '../metrics/latencies.ts';
 import type { Presence } from '../presence/presence.ts';
+import type { StartWills } from '../publishing/start-wills.ts';
 import type { OtherHomes } from '../routing/other-homes.ts';
 import type { TopicRules } from '../routing/topic-rules.ts';
 import { neverExpires, type Session } from '../session/session.ts';
@@ -36,6 +45,7 @@ export interface OpenerContext extends ChecksContext {
   readonly presence: Presence | null;
   readonly admission: Admission;
   readonly latencies: Latencies;
+  readonly startWills: StartWills;
 }
 
 const foreignSession: Partial<ConnectRefusal> = {
@@ -94,17 +104,14 @@ export class SessionOpener {
       refuseAdmission(connection, refusal, this.#context.admission.bans);
       return;
     }
+    this.#context.startWills.end();
     const isFirst = sessions.get(connection.client.clientId) === undefined;
     const isClean = packet.cleanStart || checks.hasMoved;
     const { session, isResumed } = this.#session(connection, isClean, expirySeconds);
     connection.session = session;
     checks.refreshAttributes(session);
     const isChanged = this.#update(session, connection, owner, expirySeconds);
-    if (packet.will !== undefined && !checks.dropsWill) {
-      const { client, access } = connection;
-      session.will = new PendingWill(session, packet.will, client, this.#publishWill, access);
-      session.will.record(0, true);
-    }
+    if (packet.will !== undefined && !checks.dropsWill) this.#keepWill(connection, packet.will);
     // 3.1 has no Session Present
     connack.sessionPresent = isResumed && packet.protocolVersion !== 3;
     welcomeSite(connection, packet, connack, this.#context);
@@ -121,6 +128,15 @@ export class SessionOpener {
     session.attach(connection, packet.properties?.receiveMaximum ?? receiveMaximumDefault);
     if (session.isDurable && (isChanged || !isResumed)) void durability!.save(session, isFirst);
     this.#announce(connection, packet, keepAlive, isResumed);
+  }
+
+  #keepWill({ session, client, access }: Connection, will: Will): void {
+    const { hooks, durability } = this.#context;
+    const pending = new PendingWill(session!, will, client, this.#publishWill, access);
+    if (durability !== null && isIntercepted(hooks, will.topic))
+      pending.storedClient = writeClient(hookClient(client));
+    session!.will = pending;
+    pending.record(0, true);
   }
 
   /** Gives a session the settings of its new connection. @returns whether its record changes */
@@ -256,4 +272,11 @@ export class SessionOpener {
     if (isDurable) durability.begin(session);
     return { session, isResumed: false };
   }
+}
+
+function isIntercepted({ interceptPublish: hook }: OpenerContext['hooks'], topic: string): boolean {
+  if (!hook) return false;
+  return (
+    typeof hook === 'function' || Object.keys(hook).some(one => topicMatchesFilter(topic, one))
+  );
 }

@@ -3,6 +3,7 @@ import { isUtf8 } from 'node:buffer';
 import { PacketType, topicMatchesFilter } from '@godwit/protocol';
 import { decodePublishProperties } from '@godwit/protocol/internal';
 import { isThenable } from '@godwit/runtime';
+import { readClient } from '../format/stored-client.ts';
 import { refusalOf } from '../hooks/answers.ts';
 import { hookClient } from '../hooks/hook-arguments.ts';
 import type { HookRunner } from '../hooks/hook-runner.ts';
@@ -68,7 +69,7 @@ class Interception implements StepSource, Step {
     const { topic, qos, retain, properties, payload } = shown;
     const original = { topic, qos, retain, properties, payload };
     const sinceMs = clock.monotonicMs();
-    const answer = this.#hook.call(undefined, client && hookClient(client), shown);
+    const answer = this.#ask(sender, shown);
     if (sender.kind === 'client') turns.add((clock.monotonicMs() - sinceMs) * 1000);
     if (answer === true) {
       const assigned = allFields.find(name => shown[name] !== original[name]);
@@ -89,6 +90,21 @@ class Interception implements StepSource, Step {
     if (changed !== undefined) throw wrongAnswer(`cannot change ${changed}`);
     if (answer.payload === undefined) throw wrongAnswer('answered with another object');
     return withPayload(message, payloadBytesOf(answer.payload));
+  }
+
+  #ask(sender: Sender, message: LocalMessage): ReturnType<Interceptor> {
+    const hook = this.#hook;
+    if (sender.kind === 'program') return hook(null, message);
+    const { restored, client, owner } = sender;
+    if (restored === undefined) return hook(hookClient(client), message);
+    const stored = restored.storedClient && readClient(restored.storedClient);
+    try {
+      return hook(stored?.client ?? { ...client, username: owner ?? undefined }, message);
+    } catch (error) {
+      if (stored?.isWhole || !(error instanceof TypeError)) throw error;
+      // The hook has missed a part of the client, but it must handle a message without a client.
+      return hook(null, message);
+    }
   }
 
   #refuse(topic: string, sender: Sender, { reasonCode, reasonString }: Refusal): Rejection {

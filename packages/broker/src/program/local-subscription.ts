@@ -1,6 +1,7 @@
 /** A subscription of the embedding program: its filters, its retained messages, and reading it. */
-import type { QoS } from '@godwit/protocol';
+import { type QoS, topicMatchesFilter } from '@godwit/protocol';
 import type { BrokerMessage } from '../hooks/hooks.ts';
+import type { StartWills } from '../publishing/start-wills.ts';
 import type { Retained } from '../retained/retained.ts';
 import type { RetainedWalk } from '../routing/other-homes.ts';
 import { Subscription } from '../routing/subscription.ts';
@@ -12,6 +13,7 @@ import { checkedFilters, checkSubscribeOptions } from './subscribe-arguments.ts'
 
 interface SubscriptionContext extends ReceiverContext {
   readonly retained: Retained;
+  readonly startWills: StartWills;
   /** The subscriptions that have not ended. */
   readonly localSubscriptions: Set<BrokerSubscription>;
 }
@@ -56,6 +58,11 @@ export class LocalSubscription implements BrokerSubscription {
       filter => homes?.searchRetained(filter, () => this.#wake()) ?? retained.match(filter, clock),
     );
     this.#queueRetained();
+    for (const will of context.startWills.messages) {
+      const comesAsRetained = will.retain && will.payloadSize > 0 && retainHandling !== 2;
+      if (!comesAsRetained && filters.some(one => topicMatchesFilter(will.topic, one)))
+        this.#receiver.add(will, qos, retainAsPublished && will.retain);
+    }
   }
 
   get dropped(): number {

@@ -12,10 +12,12 @@ import { hasControlCharacter } from '../routing/topic-text.ts';
 import type { QueueTotal } from '../session/delivery.ts';
 import type { PendingWill } from '../session/will.ts';
 import { type DistributeContext, distribute, isBlocked, noteWill, unstored } from './distribute.ts';
+import type { StartWills } from './start-wills.ts';
 import { WillsUnderWay } from './wills-under-way.ts';
 
 interface LocalContext extends DistributeContext, PermissionContext {
   readonly queued: QueueTotal;
+  readonly startWills: StartWills;
   readonly refusesControlCharacters: boolean;
 }
 
@@ -84,8 +86,9 @@ export class LocalPublisher {
     const { router, clock, hooks, hookRunner, retained } = this.#context;
     const given = encodeMessage(init, will?.client.clientId ?? '');
     const route = router.route(given.bytes, given.topicStart, given.topicEnd);
+    const restored = will?.access === null ? will : undefined;
     const sender: Sender =
-      will === null ? program : { kind: 'will', client: will.client, owner: will.owner };
+      will === null ? program : { kind: 'will', client: will.client, owner: will.owner, restored };
     const passed = runSteps(route.steps, given, sender);
     if (passed instanceof Rejection) return false;
     if (will !== null) this.#context.metrics.willsPublished += 1;
@@ -116,6 +119,7 @@ export class LocalPublisher {
     if (will !== null && heldWills) heldWills.routedGoneAtMs = will.goneAtMs;
     const distributed = distribute(this.#context, message, target, null, 0, will === null);
     if (will !== null) noteWill(message, route);
+    if (restored) this.#context.startWills.add(message);
     if (distributed === unstored) onUnstored(message);
     return distributed.reasonCode === ReasonCode.success;
   }

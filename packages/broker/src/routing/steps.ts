@@ -16,6 +16,8 @@ export type Sender =
       readonly owner: string | null;
       /** When a trusted site accepted the message; 0 or absent for any other message. */
       readonly acceptedAtMs?: number | undefined;
+      /** Present for a will from an earlier run or another home, whose `client` has only an identifier. */
+      readonly restored?: { readonly storedClient?: Uint8Array | undefined } | undefined;
     };
 
 export const program: Sender = { kind: 'program' };

@@ -17,7 +17,12 @@ export interface WillRecord {
   readonly dueAtMs: number;
   readonly will: Will;
   readonly origin?: WillOrigin;
+  /** The will's client for the hook `interceptPublish`; see `format/stored-client.ts`. */
+  readonly storedClient?: Uint8Array | undefined;
 }
+
+/** The record of a will as a running broker writes it. */
+export type LiveWillRecord = WillRecord & { readonly origin: WillOrigin };
 
 export interface WillOrigin {
   /** Names the will in the log entry that publishes it. Later wills have higher numbers. */
@@ -32,7 +37,7 @@ export interface WillStorage {
   readonly wills: {
     /** Reserves a record for a new will. @returns the will's id */
     add(clientId: string): number;
-    put(record: Required<WillRecord>, canJoin: boolean): void;
+    put(record: LiveWillRecord, canJoin: boolean): void;
     remove(id: number, canJoin: boolean): void;
   };
 }
@@ -74,6 +79,8 @@ export class PendingWill extends Deadline {
   storedAccount: string | null;
   /** For a held will, the monotonic time by which its client had gone; otherwise null. */
   goneAtMs: number | null;
+  /** Set if `interceptPublish` will see this will. Other wills spend no memory on it. */
+  declare storedClient: WillRecord['storedClient'];
   /** Bytes that the memory budget counts for this will. */
   #bytes: number;
   readonly #session: WillOwner;
@@ -127,7 +134,10 @@ export class PendingWill extends Deadline {
     const { wills } = context.durability;
     if (this.id === 0) this.id = wills.add(clientId);
     const origin = { id: this.id, session: durable?.number ?? 0, account: this.account };
-    wills.put({ clientId, dueAtMs, will: this.will, origin }, canJoin);
+    wills.put(
+      { clientId, dueAtMs, will: this.will, origin, storedClient: this.storedClient },
+      canJoin,
+    );
   }
 
   /** Publishes the will after a delay, unless the client reconnects. */
