@@ -71,6 +71,7 @@ test('the other habits cause a warning, and a program may use the names itself',
   await warns(/never reads it/, () => Reflect.set(broker, 'hooks', { interceptPublish: handler }));
   await warns(/never calls it/, () => Reflect.set(broker, 'authenticate', handler));
   throws(() => Reflect.set(broker, 'preConnect', handler), /hooks\.authenticate/);
+  await warns(/onFailure/, () => equal(Reflect.get(broker, 'on').call(broker, 'error'), broker));
   for (const name of ['id', 'closed', 'connectedClients', 'clients'])
     await warns(/no such property; \w/, () => equal(Reflect.get(broker, name), undefined));
   for (const name of ['mq', 'on', 'authorizeForward']) {

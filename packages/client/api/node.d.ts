@@ -651,6 +651,7 @@ export declare class Responder implements AsyncDisposable {
     answered: number;
     failed: number;
     ignored: number;
+    expired: number;
     constructor(client: Client, subscription: Subscription, answer: RespondFunction, { concurrency, onError }: RespondInit);
     get closed(): Promise<unknown>;
     get [Symbol.toStringTag](): string;
