@@ -231,7 +231,7 @@ suite('dashboard', { skip: chromiumMissing }, () => {
   test('a client is found, looked at and disconnected', { timeout }, async () => {
     await using visitor = await signedIn();
     const { page } = visitor;
-    const client = await connect(shared.mqttUrl(), { clientId: 'visitor', reconnect: false });
+    await using client = await connect(shared.mqttUrl(), { clientId: 'visitor' });
     await page.keyboard.press('Control+k');
     await page.keyboard.type('visito');
     await page.getByRole('option', { name: /^visitor/ }).waitFor();
@@ -242,9 +242,10 @@ suite('dashboard', { skip: chromiumMissing }, () => {
     await page.getByRole('button', { name: 'Set' }).click();
     await page.getByRole('link', { name: 'north' }).click();
     await page.getByRole('link', { name: 'visitor' }).click();
+    const isBack = new Promise(resolve => client.on('up', resolve));
     await page.getByRole('button', { name: 'Disconnect' }).click();
-    const error = await client.closed;
-    equal(error?.reasonCode, 0x98);
+    await page.getByText('A device that reconnects by itself will return').waitFor();
+    await isBack;
   });
 
   test('what is published is seen, both ways', { timeout }, async () => {

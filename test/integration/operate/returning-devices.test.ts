@@ -6,8 +6,8 @@ import type { Broker } from '@godwit/broker';
 import { ReasonCode } from '@godwit/protocol';
 import { eventually, until } from '@godwit/testkit';
 import { Fixture } from '@godwit/testkit/fixture';
+import { deviceNames, fleetMissing, startFleet } from '../../support/fleet/mixed-fleet.ts';
 import { skipWhereMissing } from '../../support/installed.ts';
-import { deviceNames, fleetMissing, startFleet } from '../../support/mixed-fleet.ts';
 import { socketBroker } from '../../support/server.ts';
 import { Site } from '../../support/site.ts';
 
@@ -49,7 +49,9 @@ const change =
 const column =
   (title: string, value: string): Request =>
   name => ['POST', '/users-csv', { csv: `name,${title}\n${name},${value}` }];
-const imported = (hash: string): Request => name => ['POST', '/users/import', [{ name, hash }]];
+const imported =
+  (hash: string): Request =>
+  name => ['POST', '/users/import', [{ name, hash }]];
 const ban =
   (seconds?: number): Request =>
   value => ['POST', '/bans', { kind: 'username', value, seconds }];

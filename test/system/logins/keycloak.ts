@@ -37,7 +37,11 @@ const authenticators = [
     .replace('/etc/godwit/db-password', fixture.write('password', database.password)),
 ].join('\n');
 const endOf = (client: MqttClient): Promise<unknown> =>
-  new Promise(resolve => client.once('disconnect', packet => resolve(packet.reasonCode)));
+  new Promise(resolve =>
+    client
+      .once('disconnect', packet => resolve(packet.reasonCode))
+      .once('close', () => resolve(undefined)),
+  );
 
 async function startKeycloak(): Promise<string> {
   const artifact = 'org.keycloak:keycloak-quarkus-dist:26.4.0:tar.gz';
@@ -164,7 +168,8 @@ async function followGuide(
     for (const one of clients) await one.subscribeAsync('meters/7/#');
     await database.sql(`delete from ${table}`);
     await ctl(...command.split(' '));
-    deepEqual(await ends, Array(12).fill(0x87));
+    // A client that has only lost a subscription may return, so it gets no reason code.
+    deepEqual(await ends, Array(12).fill(table === 'mqtt_user' ? 0x87 : undefined));
   }
   await rejects(signIn('phone-0'), { code: 0x86 });
 }

@@ -5,8 +5,8 @@ import { createClient } from '@godwit/client/node';
 import type { Fixture } from '@godwit/testkit/fixture';
 import { Program } from '@godwit/testkit/program';
 import mqtt from 'mqtt';
-import { mosquittoClients } from './mosquitto-clients.ts';
-import { Paho } from './paho.ts';
+import { mosquittoClients } from '../mosquitto-clients.ts';
+import { Paho } from '../paho.ts';
 
 const libraries = ['godwit', 'dropin', 'mqttjs', 'paho', 'mosquitto'] as const;
 
