@@ -61,9 +61,9 @@ class Scene {
 }
 
 /** A machine's traffic, with what it sends in kB/s. */
-const sends = (whileLate: number, peak = whileLate, usual = whileLate) => [
-  { whileLate: 0, peak: 0, usual: 0 },
-  { whileLate: 1000 * whileLate, peak: 1000 * peak, usual: 1000 * usual },
+const sends = (whileLate: number, peak = whileLate, usual = whileLate, burst = whileLate) => [
+  { whileLate: 0, peak: 0, usual: 0, burst: 0 },
+  { whileLate: 1000 * whileLate, peak: 1000 * peak, usual: 1000 * usual, burst: 1000 * burst },
 ];
 const always = { count: 20, stalls: 1 };
 /** All links of b are late, while a sends `othersRate`. */
@@ -109,10 +109,10 @@ const findings: [title: string, health: ByNode<NodeHealth>, aside?: string][] = 
   ['a home that nobody reaches', { b: { unlinked: ['a'] }, c: { unlinked: ['a'] } }, 'a'],
   ['a lossy link', { b: { lagging: ['c'] }, c: { lagging: ['b'] } }, 'c'],
   ['a line that is full', lateLine(sends(425, 500), 500)],
-  ['a line that bursts fill', lateLine(sends(200, 500, 50), 100)],
+  ['a line that bursts fill', lateLine(sends(50, 500, 50, 200), 100)],
   ['a lossy line with little traffic', lateLine(sends(124)), 'b'],
   ['a lossy line beside a busier machine', lateLine(sends(424), 500), 'b'],
-  ['a lossy line of the busiest machine', lateLine(sends(800, 1000), 300), 'b'],
+  ['a lossy line of the busiest machine', lateLine(sends(800, 1000, 800, 900), 300), 'b'],
   ['a slow disk behind a full line', { b: { ...slow, ...lateLine(sends(500)).b } }, 'b'],
   [
     'one lossy link of a busy machine',
@@ -124,7 +124,7 @@ const findings: [title: string, health: ByNode<NodeHealth>, aside?: string][] = 
   ['stalls on all links', stalling({ ...cableOfA, bc: 1, cb: 1 })],
   ['stalls on one link', stalling({ ab: 5, ba: 5, ac: 2 })],
   ['stalls of one log server', stalling({ ba: 5, ca: 5, ab: 3 })],
-  ['stalls in bursts', stalling(cableOfA, { a: { traffic: sends(200, 500, 50) } })],
+  ['stalls in bursts', stalling(cableOfA, { a: { traffic: sends(50, 500, 50, 200) } })],
   ['a cable of which one link lags first', stalling({ ac: 1, ca: 1 }, linkAB), 'a'],
   ['a lossy link and a stray stall', stalling({ ac: 1 }, linkAB), 'b'],
   ['a slow log server', { a: { lagging: ['c'] }, b: { lagging: ['c'] } }],

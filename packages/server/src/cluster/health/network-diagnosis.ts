@@ -25,11 +25,11 @@ export function badLinks(samples: readonly NodeSample[]): BadLink[] {
 /** Finds a node whose links are late because its traffic fills its line. */
 export function saturatedNode(samples: readonly NodeSample[]): string | undefined {
   const isFull = ({ traffic = [] }: NodeSample): boolean =>
-    traffic.some(({ whileLate, peak }, direction) => {
+    traffic.some(({ whileLate, burst, peak }, direction) => {
       const busiest = Math.max(...samples.map(one => one.traffic?.[direction]?.usual ?? 0));
       const isAtCeiling = whileLate >= line.ceilingPart * Math.max(peak, busiest);
-      const isBurst = whileLate >= line.burstFactor * busiest;
-      return whileLate >= line.bytesPerSecondMin && (isAtCeiling || isBurst);
+      const isBurst = burst >= line.burstFactor * busiest;
+      return burst >= line.bytesPerSecondMin && (isAtCeiling || isBurst);
     });
   return samples.find(own => {
     const others = samples.filter(one => one !== own);

@@ -77,7 +77,7 @@ export const line = {
   lossyFactor: 4,
   /** Of a bad link's ends, the one with this many more stalls elsewhere is blamed. One stall may be chance. */
   leadStalls: 2,
-  /** A full line carries this part of its own peak and of the busiest machine's usual rate. We measured 0.88 to 1. */
+  /** A full line carries this part of its own peak and of the busiest machine's usual rate. We measured 0.86 to 1, mostly 0.95. */
   ceilingPart: 0.85,
   /** A line is also full if it is late in bursts of this many times the busiest machine's usual rate. */
   burstFactor: 2,

@@ -26,13 +26,14 @@ test('the rates begin after the first late ping, and a burst counts for the next
   deepEqual(measured('.l..l...', [99, 99, 2, 8, 4, 2, 10, 2]), {
     usual: 4,
     peak: 10,
-    whileLate: 8,
+    whileLate: 4,
+    burst: 8,
   });
-  deepEqual(measured('ll', [0, 8], 2000), { usual: 4, peak: 4, whileLate: 4 });
+  deepEqual(measured('ll', [0, 8], 2000), { usual: 4, peak: 4, whileLate: 4, burst: 4 });
   deepEqual(measured('.l.', []), undefined);
 });
 
 test('a late ping counts for 30 s', () => {
-  deepEqual(measured(`ll${'.'.repeat(29)}`, [0, 8]), { usual: 1, peak: 8, whileLate: 8 });
+  deepEqual(measured(`ll${'.'.repeat(29)}`, [0, 8]), { usual: 1, peak: 8, burst: 8, whileLate: 8 });
   deepEqual(measured(`ll${'.'.repeat(30)}`, [0, 8]), undefined);
 });

@@ -59,11 +59,13 @@ function ratesOf(readings: readonly Reading[], direction: number): TrafficRates 
     const bytes = totals[direction] - readings[at].totals[direction];
     return Math.round((1000 * bytes) / Math.max(1, atMs - readings[at].atMs));
   });
-  // A late ping may be noticed only in the second after the burst that has delayed it.
-  const lateRates = rates.flatMap((rate, at) =>
-    readings[at + 1].isLate ? Math.max(rate, rates[at - 1] ?? 0) : [],
-  );
-  return { usual: median(rates), peak: Math.max(...rates), whileLate: median(lateRates) };
+  const lateSeconds = [...rates.keys()].filter(at => readings[at + 1].isLate);
+  return {
+    usual: median(rates),
+    peak: Math.max(...rates),
+    whileLate: median(lateSeconds.map(at => rates[at])),
+    burst: median(lateSeconds.map(at => Math.max(rates[at], rates[at - 1] ?? 0))),
+  };
 }
 
 function median(values: readonly number[]): number {

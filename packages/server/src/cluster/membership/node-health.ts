@@ -27,6 +27,8 @@ export interface TrafficRates {
   readonly peak: number;
   /** The median of the seconds in which a ping was late. */
   readonly whileLate: number;
+  /** Like `whileLate`, but the previous second counts if it is higher. A late ping can show after its cause. */
+  readonly burst: number;
 }
 
 export interface NodeHealth {
@@ -82,7 +84,9 @@ export const healthSchema: z.ZodType<NodeHealth> = z.object({
   lagging: z.array(z.string()),
   latePings: z.record(z.string(), z.object({ count: z.number(), stalls: z.number() })).optional(),
   traffic: z
-    .array(z.object({ usual: z.number(), peak: z.number(), whileLate: z.number() }))
+    .array(
+      z.object({ usual: z.number(), peak: z.number(), whileLate: z.number(), burst: z.number() }),
+    )
     .optional(),
   unsteady: z.array(z.string()),
 });
