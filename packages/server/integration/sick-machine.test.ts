@@ -7,6 +7,7 @@ import { SeededRandom } from '@godwit/testkit';
 import { isLongRun } from '@godwit/testkit/internal';
 import type { ByteStream } from '@godwit/transport';
 import { LinkPort } from '../src/cluster/door/link-port.ts';
+import { HomeTerm } from '../src/cluster/failover/home-term.ts';
 import { TestCluster } from '../src/testing/test-cluster.ts';
 
 /** Three machines, each with a node and a log server. One of them runs no home. */
@@ -258,6 +259,28 @@ test('a machine that is set aside runs the homes when the other nodes die', asyn
   await cluster.until(() => cluster.asideAt('a') && cluster.status.nodes[0].role === 'door');
   for (const name of 'bc') await cluster.kill(name);
   for (const id of ['ant', 'bee', 'cat', 'dog']) await cluster.connect('a', id);
+});
+
+test('a node whose disk has ended its term gets a home again when it returns', async t => {
+  const { run } = HomeTerm.prototype;
+  let isFailing = false;
+  const failAtEnd: typeof run = async function (this: HomeTerm, ...args) {
+    await run.apply(this, args);
+    if (isFailing) throw new Error('EIO');
+  };
+  t.mock.method(HomeTerm.prototype, 'run', failAtEnd);
+  await using cluster = await TestCluster.start('homes = 3\nrebalanceSeconds = 1');
+  const holders = () => new Set(cluster.status.homes?.flatMap(({ node }) => node ?? []));
+  await cluster.until(() => holders().size === 3);
+  const [victim] = cluster.doors;
+  isFailing = true;
+  cluster.condition(victim).diskError = 'EIO';
+  await cluster.until(
+    () => /last term/.test(`${cluster.status.problems}`) && !holders().has(victim),
+  );
+  isFailing = false;
+  cluster.condition(victim).mend();
+  await cluster.until(() => holders().has(victim));
 });
 
 test('a machine starts its log server again when the others have no quorum without it', async t => {
