@@ -178,6 +178,20 @@ test('bad links do not count while a line is full', () => {
   equal(scene.pass(1, badLink), 'c');
 });
 
+test('heavy loss stops the log server of a machine that is set aside, until its own pings are on time', () => {
+  const scene = new Scene();
+  const loss = (ab: number) => stalling({ ab, ac: 10, ba: 10, ca: 10 });
+  const causes = [loss(10), loss(10), loss(9), loss(10)].map((health, at) => {
+    scene.reports = { a: { role: at === 1 ? 'home' : 'door' } };
+    return scene.pass(6, health) && scene.record.aside!.cause;
+  });
+  deepEqual(causes, ['link', 'link', 'link', 'unsteady']);
+  equal(scene.pass(60, { a: { isServerDown: true, lagging: ['b', 'c'] } }), 'a');
+  equal(scene.pass(30, { a: { isServerDown: true, lagging: ['b'] } }), undefined);
+  scene.pass(30, lateLine(sends(1)));
+  equal(scene.record.aside?.cause, 'link');
+});
+
 test('a passing fault sets nobody aside', () => {
   const scene = new Scene();
   for (let round = 0; round < 3; round += 1)

@@ -111,7 +111,9 @@ export class AsideJudge {
     );
     this.#lastReports = new Map([...silent, ...reports].map(one => [one.node, one]));
     const samples = reports.flatMap(({ node, role, health }) =>
-      health === undefined || role === 'starting' ? [] : { ...health, node },
+      health === undefined || role === 'starting'
+        ? []
+        : { ...health, node, runsHomes: role === 'home' },
     );
     const absent = silent.map(({ node }) => node);
     return diagnose({

@@ -1,6 +1,12 @@
 /** Finds in the nodes' reports the one machine that is sick while all others are well. */
 import type { NodeSample } from '../membership/node-health.ts';
-import { type BadLink, badLinks, saturatedNode, worseEnd } from './network-diagnosis.ts';
+import {
+  type BadLink,
+  badLinks,
+  isBreaking,
+  saturatedNode,
+  worseEnd,
+} from './network-diagnosis.ts';
 import { cpu, disk, room } from './thresholds.ts';
 
 export interface Sickness {
@@ -90,6 +96,9 @@ function symptomOf(
       : symptom('disk-failed', 'its disk does not answer', isFaster);
   }
   const others = samples.filter(one => one !== own);
+  // This cause stops the machine's log server, which must not interrupt a handover.
+  if (node === aside && !own.runsHomes && isBreaking(own, others))
+    return symptom('unsteady', 'its links to other nodes keep breaking');
   const unsteady = unsteadiness(node, others);
   if (unsteady !== null || !arePunctual(others)) return unsteady;
   if (hungThread !== undefined)

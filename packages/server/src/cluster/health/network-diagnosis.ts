@@ -51,6 +51,14 @@ export function worseEnd(
   return first > second ? ends[0] : ends[1];
 }
 
+/** Whether a machine loses so many packets that its log server is cut off again and again. */
+export function isBreaking(own: NodeSample, others: readonly NodeSample[]): boolean {
+  // While its log server is off, only the machine's own pings show that its cable is still bad.
+  if (own.isServerDown) return own.lagging.length > 1;
+  const count = others.reduce((sum, peer) => sum + bothWays(own, peer, 'count'), 0);
+  return count >= line.breakingPingsMin * others.length && isLossy(own, others);
+}
+
 /** Whether a machine's links keep stalling in both directions, while those between the others do not. */
 function isLossy(own: NodeSample, others: readonly NodeSample[]): boolean {
   if (!areMostLinksLate(own, others, 'stalls')) return false;
@@ -67,9 +75,7 @@ function areMostLinksLate(
   others: readonly NodeSample[],
   kind: keyof LatePings,
 ): boolean {
-  const late = others.filter(
-    peer => latePings(own, peer, kind) + latePings(peer, own, kind) >= line.latePingsMin,
-  );
+  const late = others.filter(peer => bothWays(own, peer, kind) >= line.latePingsMin);
   return late.length > Math.max(1, others.length / 2);
 }
 
@@ -78,6 +84,10 @@ function stalls(senders: readonly NodeSample[], targets: readonly NodeSample[]):
   return senders
     .flatMap(sender => targets.map(target => latePings(sender, target, 'stalls')))
     .reduce((sum, count) => sum + count, 0);
+}
+
+function bothWays(one: NodeSample, other: NodeSample, kind: keyof LatePings): number {
+  return latePings(one, other, kind) + latePings(other, one, kind);
 }
 
 function latePings(sender: NodeSample, target: NodeSample, kind: keyof LatePings): number {

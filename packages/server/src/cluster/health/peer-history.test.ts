@@ -7,7 +7,7 @@ import { PeerHistory } from './peer-history.ts';
 /**
  * Each character is a second at node a. `.`: all is well. `l`: the log server of b is late, `x`: out of
  * reach, `d`: down. `L`: all log servers are late. `-`: node b is silent, `r`: has restarted, `w`: was
- * busy. `0`: all nodes are silent.
+ * busy. `0`: all nodes are silent. `o`: the log server of a is off, and that of b is late.
  */
 function after(seconds: string): PeerHistory {
   const history = new PeerHistory();
@@ -20,8 +20,8 @@ function after(seconds: string): PeerHistory {
       { node: 'b', instance: `b${starts}`, health },
     ];
     const servers = [
-      { name: 'a', error: null, isLate: sign === 'L' },
-      { name: 'b', error: /[xd]/.test(sign) ? 'timeout' : null, isLate: /l/i.test(sign) },
+      { name: 'a', error: sign === 'o' ? 'refused' : null, isLate: sign === 'L' },
+      { name: 'b', error: /[xd]/.test(sign) ? 'timeout' : null, isLate: /[lo]/i.test(sign) },
     ];
     const reports = all.slice(0, { 0: 0, '-': 1 }[sign]);
     history.note(reports as NodeReport[], servers as ServerState[], 'a');
@@ -32,7 +32,7 @@ function after(seconds: string): PeerHistory {
 for (const [finding, found, notFound] of [
   [
     'lagging',
-    ['l.l.l.l...', 'xxxx', 'll-ll'],
+    ['l.l.l.l...', 'xxxx', 'll-ll', 'oooo'],
     ['lll', 'lllll....', 'lllll-', 'llll0lll', 'ddddd', 'LLLLLL', `lll${'.'.repeat(17)}l`],
   ],
   [

@@ -75,7 +75,9 @@ export class PeerHistory {
     this.#second += 1;
     const now = this.#second;
     if (reports.length === 0) this.#aloneAt = now;
-    this.#ownPings = withPing(this.#ownPings, ownServer);
+    // A log server that is off says nothing about delays on this machine.
+    const isOwnUp = servers.some(({ name, error }) => name === ownServer && error === null);
+    this.#ownPings = withPing(this.#ownPings, isOwnUp ? ownServer : undefined);
     for (const { instance, node, health } of reports) {
       const known = this.#peers.get(node);
       const peer =

@@ -60,6 +60,7 @@ export interface NodeHealth {
 /** The measurements of a node that is running and has joined. */
 export interface NodeSample extends NodeHealth {
   readonly node: string;
+  readonly runsHomes: boolean;
 }
 
 /** What the main thread knows of the node's door threads. */
