@@ -18,6 +18,8 @@ test('a subscription ends once the program can neither read nor end it', async (
     for await (const _ of broker.subscribe('loop'));
   })();
   for await (const _ of broker.subscribe('left')) break;
+  const iterator = broker.subscribe('left')[Symbol.asyncIterator]();
+  await iterator.return!();
   await until(() => {
     collectGarbage();
     return !broker.publish('left', '');
@@ -26,5 +28,6 @@ test('a subscription ends once the program can neither read nor end it', async (
     ['kept', 'each', 'loop'].map(topic => broker.publish(topic, '')),
     [true, true, true],
   );
+  deepEqual(await iterator.next(), { done: true, value: undefined });
   await kept.unsubscribe();
 });
