@@ -29,6 +29,7 @@ import { Presence } from './presence/presence.ts';
 import { presencePrefix } from './presence/presence-record.ts';
 import type { BrokerSubscription } from './program/broker-subscription.ts';
 import { interceptions } from './program/interception.ts';
+import { BacklogMover } from './publishing/backlog-mover.ts';
 import { stampSteps } from './publishing/stamper.ts';
 import { StartWills } from './publishing/start-wills.ts';
 import { RefusalLog } from './refusals/refusal-log.ts';
@@ -113,6 +114,8 @@ export interface BrokerParts {
   /** Null while presence is off. */
   presence: Presence | null;
   readonly schemas: SchemaChecks;
+  /** Null unless shared subscriptions have the strategy `balanced`. */
+  backlogs: BacklogMover | null;
 }
 
 /** Memory kept for output blocks that are not in use, in bytes. */
@@ -173,11 +176,13 @@ export function newContext(options: BrokerOptions): BrokerParts {
     homes: null,
     feeds: null,
     presence: null,
+    backlogs: null,
     schemas: new SchemaChecks({ clock, metrics, refusals, router, turns }),
   };
   parts.memory.addCache(bytesMax => router.fitCache(bytesMax));
   parts.memory.addBuffer('outgoing', () => parts.sessions.queuedRetained.heldBytes);
   new RetainedExpiry(parts);
+  if (options.sharedStrategy === 'balanced') parts.backlogs = new BacklogMover(parts);
   addFeatures(parts, options);
   configureStorage(parts, options);
   return parts;
@@ -235,7 +240,7 @@ function memoryHolders(
 
 /** Runs once a second. */
 function sample(
-  { memory, durability, load, hooks, hookRunner }: BrokerParts,
+  { memory, durability, load, hooks, hookRunner, backlogs }: BrokerParts,
   lateMs: number,
 ): void {
   const { garbage } = memory;
@@ -252,6 +257,7 @@ function sample(
   }
   garbage.sample();
   load.sample(lateMs);
+  backlogs?.tick();
 }
 
 function configureStorage(parts: BrokerParts, options: BrokerOptions): void {

@@ -1,4 +1,5 @@
 /** The log positions of one session's queued messages, oldest first, as a linked list of rows. */
+import { StoredDelivery } from '../session/delivery.ts';
 import { DeliveryRows } from './delivery-rows.ts';
 
 export class DeliveryList {
@@ -54,6 +55,16 @@ export class DeliveryList {
     for (let left = this.length, row = this.#head; left > 0; left -= 1, row = rows.next(row)) {
       visit(rows.number(row), rows.at(row), rows.place(row), rows.size(row));
     }
+  }
+
+  /** Returns up to `count` of the oldest rows without removing them. */
+  first(count: number): StoredDelivery[] {
+    const rows = this.#rows;
+    const found: StoredDelivery[] = [];
+    for (let row = this.#head; found.length < Math.min(count, this.length); row = rows.next(row)) {
+      found.push(new StoredDelivery(rows.number(row), rows.at(row), rows.place(row)));
+    }
+    return found;
   }
 
   /** Sorts the rows by delivery number. */

@@ -15,9 +15,10 @@ import { makeRoom, reportFullQueue } from '../session/full-queue.ts';
 import { OfferOutcome } from '../session/outcome.ts';
 import type { Outlet } from '../session/outlet.ts';
 import { queueRoomBytes } from '../session/queue-memory.ts';
-import type { QueueOwner, SessionQueue } from '../session/session-queue.ts';
+import type { BacklogMove, QueueOwner, SessionQueue } from '../session/session-queue.ts';
 import type { BroadcastCache } from './broadcast-cache.ts';
 import { DeliveryList } from './delivery-list.ts';
+import { passOnStored } from './pass-on-stored.ts';
 import { type QueueQuotas, storedMessageBytes } from './queue-quotas.ts';
 import { isSharedPlace, offsetOf, packetIdOf, placeOf, qosOf } from './stored-delivery.ts';
 
@@ -65,8 +66,8 @@ export class StoredQueue implements SessionQueue {
   /** Number of the last delivery that became durable. */
   #arrivedUpTo: number;
   #sentUpTo: number;
-  /** Sending is paused while an entry is read from the disk. */
-  #isReading: boolean;
+  /** Sending is paused while an entry is read from the disk, and while messages move. */
+  #isPaused: boolean;
   /** Packet identifier of the resend that waits for the disk or for room; 0 for none. */
   #stalledId: number;
 
@@ -80,7 +81,7 @@ export class StoredQueue implements SessionQueue {
     this.#offeredBytes = 0;
     this.#arrivedUpTo = 0;
     this.#sentUpTo = 0;
-    this.#isReading = false;
+    this.#isPaused = false;
     this.#stalledId = 0;
   }
 
@@ -196,6 +197,21 @@ export class StoredQueue implements SessionQueue {
     return true;
   }
 
+  async passOn(move: BacklogMove): Promise<void> {
+    if (this.#isPaused) return;
+    // The given messages stay here until their copies are durable, and must not be sent meanwhile.
+    this.#isPaused = true;
+    try {
+      await passOnStored(move, this.#session, this.waiting, this.#parts.log, delivery => {
+        this.#ledger.progressed();
+        this.release(delivery);
+      });
+    } finally {
+      this.#isPaused = false;
+      this.#session.advance();
+    }
+  }
+
   pump(outlet: Outlet): void {
     const { waiting } = this;
     while (waiting.length > 0 && this.#canSend(outlet, waiting.number)) {
@@ -213,7 +229,7 @@ export class StoredQueue implements SessionQueue {
 
   resend(outlet: Outlet): boolean {
     const { outbound } = this.#session;
-    while (!this.#isReading) {
+    while (!this.#isPaused) {
       const id = this.#stalledId === 0 ? outbound.nextOwed() : this.#stalledId;
       this.#stalledId = 0;
       if (id === 0) return true;
@@ -313,7 +329,7 @@ export class StoredQueue implements SessionQueue {
 
   #canSend(outlet: Outlet, number: number): boolean {
     const { outbound } = this.#session;
-    if (this.#isReading || !outbound.hasRoom || outlet.isFull) return false;
+    if (this.#isPaused || !outbound.hasRoom || outlet.isFull) return false;
     // A client may acknowledge a message of its last connection before it is resent.
     if (this.#stalledId !== 0 && outbound.messageOf(this.#stalledId) !== undefined) return false;
     return outbound.stateOf(packetIdOf(number)) === OutboundState.free;
@@ -388,11 +404,11 @@ export class StoredQueue implements SessionQueue {
       releaseSoon(view, bytes.length);
       return this.#isAdmitted(view);
     }
-    this.#isReading = true;
+    this.#isPaused = true;
     const { outlet } = this.#session;
     bytes.then(
       read => {
-        this.#isReading = false;
+        this.#isPaused = false;
         fetched = { queue: this, at, bytes: read };
         this.#session.advance();
         fetched = null;
@@ -400,7 +416,7 @@ export class StoredQueue implements SessionQueue {
       },
       // The message stays queued and is read again for the client's next connection.
       () => {
-        this.#isReading = false;
+        this.#isPaused = false;
         if (this.#session.outlet !== outlet) this.#session.advance();
         else outlet?.disconnect(ReasonCode.implementationSpecificError);
       },

@@ -135,6 +135,15 @@ export class HomeRouting implements OtherHomes {
     return isWanted;
   }
 
+  get takesBacklogs(): boolean {
+    const { map, isPaused, hasFullQueue } = this.#table;
+    return map.move === null && !isPaused && !hasFullQueue;
+  }
+
+  forwardMoved(message: Message, giver: string): void {
+    this.#forwarder.dispatchMoved(message, giver);
+  }
+
   noteRetained(message: Message, route: Route, isKept: boolean): void {
     this.#order.onPublished(message, route, isKept);
   }

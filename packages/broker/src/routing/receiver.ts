@@ -42,8 +42,16 @@ export interface Receiver {
 /** A receiver that can be a member of a shared subscription. */
 export interface SharedReceiver extends Receiver {
   readonly isConnected: boolean;
-  /** The receiver is connected and keeps up. */
+  /** The receiver is connected, and neither its send buffer nor its queue is full. */
   readonly isReady: boolean;
+  /** The receiver's window is full, and many more messages wait for it. */
+  readonly isBehind?: boolean;
+  /** The receiver has no more messages than it has lately acknowledged in a second. */
+  readonly keepsUp?: boolean;
+  /** The receiver is ready for a part of another member's backlog. */
+  readonly takesBacklog?: boolean;
+  /** A remote receiver's session is not stored, although its messages are stored on their way. */
+  readonly isInMemory?: boolean;
   /** QoS 1 and 2 messages that are in flight or queued. */
   readonly load: number;
   readonly inflightMessages: number;

@@ -8,6 +8,7 @@ import type { PublishRun } from '../message/publish-run.ts';
 import { hashBytes } from './hash-bytes.ts';
 import type { Receiver, SharedReceiver } from './receiver.ts';
 import {
+  Balanced,
   type GroupState,
   LeastInflight,
   RoundRobin,
@@ -40,7 +41,7 @@ export class SharedGroup implements GroupState {
 
   /** Whether the choice of a member depends on the members' loads. */
   get usesLoads(): boolean {
-    return this.#strategy instanceof LeastInflight;
+    return this.#strategy instanceof LeastInflight || this.#strategy instanceof Balanced;
   }
 
   /**

@@ -9,7 +9,7 @@ import type { Member } from './subscription.ts';
 
 /** How the messages of a shared subscription are spread over its members. */
 export const sharedStrategyNames = [
-  /** Each member in turn. */
+  /** Each member in turn, except those that are behind. */
   'round-robin',
   /** The member with the fewest messages in flight and queued. Equal members take turns. */
   'least-inflight',
@@ -17,6 +17,8 @@ export const sharedStrategyNames = [
   'sticky-client',
   /** All messages of a topic go to one member. If a member leaves, only its topics move. */
   'sticky-topic',
+  /** Like `least-inflight`, but it prefers a member on this home that keeps up, and moves backlogs. */
+  'balanced',
 ] as const;
 export type SharedStrategyName = (typeof sharedStrategyNames)[number];
 
@@ -32,7 +34,7 @@ export interface GroupState {
 }
 
 /** The part of a message that a strategy may look at. */
-export type Sender = Pick<Message, 'publisher'>;
+export type Sender = Pick<Message, 'publisher'> & Partial<Pick<Message, 'qos'>>;
 
 export interface SharedStrategy {
   /** The index of a ready member of `group`; -1 if none is ready. */
@@ -57,6 +59,8 @@ export function sharedStrategy(
       return () => new StickyClient(publishersMax);
     case 'sticky-topic':
       return () => new StickyTopic();
+    case 'balanced':
+      return () => new Balanced();
     default:
       throw new RangeError(`sharedStrategy: expected one of ${sharedStrategyNames.join(', ')}`);
   }
@@ -64,7 +68,18 @@ export function sharedStrategy(
 
 export class RoundRobin implements SharedStrategy {
   choose(group: GroupState): number {
-    return nextReady(group);
+    const { members } = group;
+    const count = members.length;
+    let at = group.turn;
+    let firstBehind = -1;
+    for (let seen = 0; seen < count; seen += 1) {
+      at = at + 1 < count ? at + 1 : 0;
+      const { receiver } = members[at];
+      if (!receiver.isReady) continue;
+      if (!receiver.isBehind) return at;
+      if (firstBehind < 0) firstBehind = at;
+    }
+    return firstBehind;
   }
 }
 
@@ -85,6 +100,36 @@ export class LeastInflight implements SharedStrategy {
       least = load;
     }
     return best;
+  }
+}
+
+/** A message that stays on its home is stored only once. `BacklogMover` evens out the backlogs. */
+export class Balanced implements SharedStrategy {
+  readonly #anywhere = new LeastInflight();
+  /** The members on this home that acknowledge messages, as of the group's change counter. */
+  #local: Member[] = [];
+  #changes = -1;
+  #turn = 0;
+
+  choose(group: GroupState, { qos }: Sender): number {
+    if (this.#changes !== group.changes) {
+      this.#changes = group.changes;
+      this.#local = group.members.filter(one => !one.receiver.isRemote && one.qos > 0);
+    }
+    // QoS 0 has no acknowledgements, so nothing would show that a local member is overloaded.
+    const at = qos && this.#local.length < group.members.length ? this.#chooseLocal() : -1;
+    return at >= 0 ? at : this.#anywhere.choose(group);
+  }
+
+  /** The next member on this home that keeps up; -1 if there is none. */
+  #chooseLocal(): number {
+    const local = this.#local;
+    for (let seen = 0; seen < local.length; seen += 1) {
+      this.#turn = this.#turn + 1 < local.length ? this.#turn + 1 : 0;
+      const { receiver, position } = local[this.#turn];
+      if (receiver.keepsUp && receiver.isReady) return position;
+    }
+    return -1;
   }
 }
 

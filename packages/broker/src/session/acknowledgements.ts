@@ -14,6 +14,7 @@ export function onPuback(
   const { outbound, durable } = session;
   const delivery = outbound.messageOf(packetId);
   if (!outbound.acknowledge(packetId)) return;
+  if (session.rate !== null) session.rate.acknowledged += 1;
   if (durable !== null) durable.done(delivery as StoredDelivery);
   else if (delivery !== undefined) {
     session.queue.settled?.(delivery);
@@ -61,6 +62,7 @@ export function onPubcomp(session: Session, packetId: number): void {
   const { outbound, durable } = session;
   const delivery = outbound.messageOf(packetId);
   if (!outbound.complete(packetId)) return;
+  if (session.rate !== null) session.rate.acknowledged += 1;
   session.queue.settled?.(delivery);
   durable?.done(delivery as StoredDelivery);
   session.advance();

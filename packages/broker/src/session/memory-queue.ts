@@ -13,7 +13,7 @@ import { makeRoom, reportFullQueue } from './full-queue.ts';
 import { OfferOutcome } from './outcome.ts';
 import type { Outlet } from './outlet.ts';
 import { queueRoomBytes, shortQueueBytes } from './queue-memory.ts';
-import type { QueueOwner, SessionQueue } from './session-queue.ts';
+import type { BacklogMove, QueueOwner, SessionQueue } from './session-queue.ts';
 
 export class MemoryQueue implements SessionQueue {
   readonly #session: QueueOwner;
@@ -113,6 +113,23 @@ export class MemoryQueue implements SessionQueue {
 
   dropOldest(): boolean {
     return this.#waiting?.dropOldest() === true;
+  }
+
+  passOn(move: BacklogMove): void {
+    const { outbound } = this.#session;
+    const give = ({ message, qos, groupFilter }: Delivery): boolean =>
+      qos === 1 && groupFilter !== null && move.give(message, groupFilter);
+    if (move.includesInflight) {
+      outbound.inOrder((packetId, _, delivery) => {
+        if (!(delivery instanceof Delivery) || !give(delivery)) return;
+        this.settled(delivery);
+        outbound.release(packetId);
+      });
+    }
+    for (const delivery of this.first(move.messagesMax)) {
+      if (!give(delivery)) return;
+      this.dropOldest();
+    }
   }
 
   pump(outlet: Outlet): void {

@@ -64,6 +64,18 @@ export interface QueueOwner extends SharedReceiver {
   advance(): void;
 }
 
+/** One step in which a queue gives QoS 1 messages of shared subscriptions to other members. */
+export interface BacklogMove {
+  /** Upper bound on the unsent messages of this step. */
+  readonly messagesMax: number;
+  /** The client has been away so long that its unacknowledged messages move too. */
+  readonly includesInflight: boolean;
+  /** Gives a lasting copy of a message to another member. @returns false if it has to stay */
+  give(message: Message, groupFilter: string): boolean;
+  /** Resolves when the given messages are durable, or with false if the queue must keep them. */
+  stored(): Promise<boolean>;
+}
+
 export interface SessionQueue {
   /** Frees the memory of a delivery that the client has acknowledged. */
   settled?(delivery: unknown): void;
@@ -97,6 +109,8 @@ export interface SessionQueue {
   oldest(): Promise<Message | undefined>;
   /** Drops the oldest queued message. @returns false if there is none to drop */
   dropOldest(): boolean;
+  /** Gives away the oldest messages, up to the first unsent message that has to stay. */
+  passOn(move: BacklogMove): void | Promise<void>;
   /** Sends queued messages while the client has room. */
   pump(outlet: Outlet): void;
   /**

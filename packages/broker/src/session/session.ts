@@ -19,6 +19,7 @@ import { Deadline } from '../time/timer-wheel.ts';
 import type { Delivery, StoredDelivery } from './delivery.ts';
 import type { Departure } from './departure.ts';
 import { reportFullQueue } from './full-queue.ts';
+import type { MemberRate } from './member-rate.ts';
 import { MemoryQueue } from './memory-queue.ts';
 import { countDrop, dropCauses, OfferOutcome } from './outcome.ts';
 import type { Outlet } from './outlet.ts';
@@ -38,6 +39,9 @@ export const neverExpires = 0xffffffff;
 
 /** The packet identifiers of the run that is being sent. All sessions share this array. */
 const runIds = new Uint16Array(runPacketsMax);
+
+/** A member with a full window is behind once this many more messages wait for it. */
+const behindMessages = 100;
 
 const none: ReadonlySet<string> = new Set();
 
@@ -68,6 +72,8 @@ export class Session extends Deadline implements SharedReceiver, QueueOwner {
   receives: ((topic: string) => boolean) | null;
   /** Null until the session subscribes to a stream or a work queue. */
   feeds: SessionFeeds | null;
+  /** Null until the session has been a member of a group with the strategy `balanced`. */
+  rate: MemberRate | null;
   /** Subscriptions that were revoked while messages were queued; null if there are none. */
   #withdrawn: Withdrawn | null;
   /** Both windows are created at their first QoS 1 or 2 message. */
@@ -105,6 +111,7 @@ export class Session extends Deadline implements SharedReceiver, QueueOwner {
     this.ownLimits = null;
     this.receives = null;
     this.feeds = null;
+    this.rate = null;
     this.#withdrawn = null;
     this.#outbound = null;
     this.#inbound = null;
@@ -165,6 +172,21 @@ export class Session extends Deadline implements SharedReceiver, QueueOwner {
   /** QoS 1 and 2 messages that are in flight or queued. */
   get load(): number {
     return this.inflightMessages + this.queue.length;
+  }
+
+  get isBehind(): boolean {
+    return this.queue.length >= behindMessages && this.inflightMessages >= this.inflightMax;
+  }
+
+  get keepsUp(): boolean {
+    return this.load <= (this.rate === null ? 0 : this.rate.perSecond);
+  }
+
+  get takesBacklog(): boolean {
+    const { queue, rate } = this;
+    if (rate === null || rate.hasDeclined || !this.isReady) return false;
+    // The other half of the queue is for new messages, which a move must not crowd out.
+    return 2 * queue.length < queue.messagesMax && 2 * queue.bytes < queue.bytesMax;
   }
 
   /** Attaches the session's store. Call it before the session gets any message. */

@@ -19,6 +19,8 @@ export interface Routing {
   isLocalOnly: boolean;
   /** When this home accepted the message, in mesh time; 0 if its order does not need a time. */
   timeUs: number;
+  /** The client identifier of the member from whose backlog the message moves. */
+  giver: string | undefined;
 }
 
 export class PeerCounters {
@@ -141,6 +143,7 @@ export class Peer implements Receiver {
       if (!isSimple || this.#wantsOrigin)
         envelope = { plain, groups, keep, ifRoom, hops, publisher, will, atMs, timeUs, goneUs };
       else if (hasOrder) envelope = { plain, timeUs };
+      if (this.routing.giver !== undefined) envelope = { ...envelope, giver: this.routing.giver };
       this.enqueue(message, envelope, this.#isStored);
     } else {
       // Subscribers get QoS 0 in order, so only the copy to be retained waits for the disk.

@@ -223,6 +223,8 @@ export class LocalInterest {
       (this.#isStored(member) ? Flag.stored : 0) |
       (this.#isStored(member) && !receiver.isDurable ? Flag.inMemory : 0) |
       (isFull ? Flag.full : 0) |
+      (receiver.isBehind ? Flag.behind : 0) |
+      (receiver.takesBacklog ? Flag.takesBacklog : 0) |
       (receiver.isConnected ? Flag.connected : 0) |
       (receiver.isReady ? Flag.ready : 0)
     );

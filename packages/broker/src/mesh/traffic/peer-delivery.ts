@@ -293,11 +293,15 @@ export class PeerDelivery {
     }
   }
 
-  #offerGroups(message: Message, route: Route, { groups = [], except, hops = 0 }: Envelope): void {
+  #offerGroups(message: Message, route: Route, envelope: Envelope): void {
+    const { groups = [], except, hops = 0, giver } = envelope;
     for (const [filter, number] of groups) {
       const member = this.#local.chosen(filter, number);
-      if (member?.receiver.isReady && member.receiver.take(message, member)) continue;
-      this.#forwarder.place(message, filter, null, hops + 1);
+      const isTaken =
+        giver === undefined
+          ? member?.receiver.isReady && member.receiver.take(message, member)
+          : this.#forwarder.placeMoved(message, filter, member, giver);
+      if (!isTaken) this.#forwarder.place(message, filter, null, hops + 1);
     }
     if (except !== undefined) {
       for (const { members } of route.groups) {

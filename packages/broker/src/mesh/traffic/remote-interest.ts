@@ -63,6 +63,18 @@ export class RemoteMember implements SharedReceiver {
     return isKnown && !routing.isLocalOnly && (this.flags & Flag.ready) !== 0;
   }
 
+  get isBehind(): boolean {
+    return (this.flags & Flag.behind) !== 0;
+  }
+
+  get takesBacklog(): boolean {
+    return this.isReady && (this.flags & Flag.takesBacklog) !== 0;
+  }
+
+  get isInMemory(): boolean {
+    return (this.flags & Flag.inMemory) !== 0;
+  }
+
   hasRoomFor(): boolean {
     return (this.flags & Flag.full) === 0;
   }
@@ -164,7 +176,7 @@ export class RemoteInterest {
 
   #countInMemory(number: number, change: 1 | -1): void {
     const member = this.#members.get(number);
-    if (member === undefined || (member.receiver.flags & Flag.inMemory) === 0) return;
+    if (member === undefined || !member.receiver.isInMemory) return;
     const count = (this.#inMemory.get(member.filter) ?? 0) + change;
     if (count === 0) this.#inMemory.delete(member.filter);
     else this.#inMemory.set(member.filter, count);

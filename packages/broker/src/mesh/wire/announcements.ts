@@ -13,6 +13,10 @@ export const Flag = {
   inMemory: 32,
   /** A subscriber wants to know each message's publisher. Older versions ignore this. */
   origin: 64,
+  /** The member's window is full, and many more messages wait. Older versions ignore this. */
+  behind: 128,
+  /** The member takes messages from other members' backlogs. Older versions never say so. */
+  takesBacklog: 256,
 } as const;
 
 export type FilterRow = [filter: string, flags: number];

@@ -73,3 +73,10 @@ test('a wrong value or a wrong place is named', async () => {
   await rejects(read('defaults = "0.6"\nauth = 1\nauthenticators = [2]'), /auth is 1; expected/);
   await rejects(read('[auth]\ndefaults = "0.6"'), /auth\.defaults; .*above the first table/);
 });
+
+test('the set 0.7 adds to the set 0.6, and a written key still wins', async () => {
+  const { config } = await read('defaults = "0.7"');
+  deepEqual([config.delivery.sharedStrategy, config.auth.unavailablePolicy], ['balanced', 'close']);
+  const own = await read('defaults = "0.7"\ndelivery.sharedStrategy = "sticky-topic"');
+  equal(own.config.delivery.sharedStrategy, 'sticky-topic');
+});

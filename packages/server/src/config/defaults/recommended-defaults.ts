@@ -65,6 +65,12 @@ export const recommendations: readonly Row[] = [
     reason: 'A device that comes straight back after a handover is then not reported as gone.',
     suits: cluster => cluster !== undefined,
   },
+  {
+    key: 'delivery.sharedStrategy',
+    value: 'balanced',
+    since: '0.7',
+    reason: 'Added workers then take over a backlog, and more homes carry more.',
+  },
 ];
 
 /**
