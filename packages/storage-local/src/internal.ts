@@ -1,5 +1,6 @@
 /** Names for Godwit's own packages. They may change in any release. */
 
+export { newQuotaTable } from './accept/shared-quota.ts';
 export { UNFINISHED_MARKER, unfinishedError } from './data-directory.ts';
 export { writeText } from './disk/whole-files.ts';
 export { FILE_LIST, LEFTOVER_SUFFIX } from './log/file-list.ts';

@@ -22,6 +22,7 @@ import type { DataDirectory } from './data-directory.ts';
 import { diskFailure } from './disk/disk-failure.ts';
 import { Journal, type JournalEvents } from './journal.ts';
 import { completeLimits, type LocalLimits } from './local-limits.ts';
+import { type QuotaShare, SharedQuota } from './accept/shared-quota.ts';
 import { LocalStats } from './local-stats.ts';
 import { FILE_LIST, FileList } from './log/file-list.ts';
 import { openSegments, readSegments } from './log/segment-files.ts';
@@ -44,6 +45,8 @@ export interface LocalEngineOptions {
   /** The data directory, used by one engine at a time. The caller closes it after `stop`. */
   readonly data: DataDirectory;
   readonly limits?: Partial<LocalLimits>;
+  /** Set if engines on several threads share one disk and `limits.acceptBytesMax`. */
+  readonly quotaShare?: QuotaShare | undefined;
   readonly random?: Random;
   /** The longest delay of a write that nobody waits for, in milliseconds. Default: 0. */
   readonly syncIntervalMs?: number;
@@ -158,7 +161,7 @@ export class LocalEngine implements Engine {
       segmentBytes,
       onError,
     });
-    const quota = new Quota('accept log', acceptBytesMax);
+    const quota = acceptQuota(acceptBytesMax, options.quotaShare);
     const accept = { clock, journal, quota, stats, entryBytesMax, onRoom, onError };
     this.#acceptLog = new LocalAcceptLog({ ...accept, store: this.#acceptStore });
     const stateSet = new SegmentSet();
@@ -395,4 +398,9 @@ export class LocalEngine implements Engine {
 
 function stopped(): EngineError {
   return new EngineError('closed', 'the engine is stopped');
+}
+
+function acceptQuota(bytesMax: number, share: QuotaShare | undefined): Quota {
+  const name = 'accept log';
+  return share ? new SharedQuota(name, bytesMax, share) : new Quota(name, bytesMax);
 }

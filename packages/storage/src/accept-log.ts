@@ -42,6 +42,8 @@ export interface AcceptLog {
     readonly entryBytes: number;
     /** Bytes that the log can expect to hold, given its quota and its medium. */
     readonly capacityBytes: number;
+    /** The part of `capacityBytes` that other logs on the same medium use. Default: 0. */
+    readonly otherLogsBytes?: number;
   };
 
   /**

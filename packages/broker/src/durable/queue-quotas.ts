@@ -83,7 +83,8 @@ export class QueueQuotas {
     const pool = Math.max(diskPoolBytesMin, usage?.capacityBytes ?? diskPoolBytesDefault);
     const used = usage === undefined ? 0 : usage.entryBytes + usage.entries * ITEM_BYTES;
     const overhead = length * ITEM_BYTES;
-    const quota = quotaOf(pool, used - bytes - overhead, this.#queues.size);
+    const others = Math.max(0, used - bytes - overhead) + (usage?.otherLogsBytes ?? 0);
+    const quota = quotaOf(pool, others, this.#queues.size);
     // The share also pays for each entry's overhead, in proportion to what the queue holds now.
     return Math.floor(length === 0 ? quota : (quota * bytes) / (bytes + overhead));
   }

@@ -37,8 +37,10 @@ export const unboundedTables: Partial<LocalLimits> = {
 export interface StoragePart {
   /** Relative to the data directory. */
   readonly folder: string;
-  /** The number of homes that divide the storage limits and the free space. */
+  /** The number of homes that divide the cache and the memory. */
   readonly count: number;
+  /** Set while the homes run side by side, and share `storage.bytesMax` and the free space. */
+  readonly quotaShare?: LocalEngineOptions['quotaShare'];
 }
 
 export type NewEngine = (
@@ -70,13 +72,13 @@ export async function openStorage(
   newEngine: NewEngine = options => new LocalEngine(options),
   onDamage?: LocalEngineOptions['onDamage'],
 ): Promise<OpenStorage> {
-  const { folder = '.', count = 1 } = part ?? {};
-  const bytesMax = Math.floor(config.bytesMax / count);
+  const { folder = '.', count = 1, quotaShare } = part ?? {};
+  const { bytesMax } = config;
   const cacheBytesMax = Math.floor(config.cacheBytesMax / count);
   if (disk === undefined && part === undefined) refuseDivided(dataDir);
   if (disk === undefined) refuseNodeFolder(dataDir);
   const data = await DataDirectory.open(
-    disk ?? (await openFolder(part ? join(dataDir, folder) : dataDir, count)),
+    disk ?? (await NodeDisk.open(part ? join(dataDir, folder) : dataDir)),
   );
   if (disk === undefined) await Promise.all([removeMarker(dataDir), removeManifest(dataDir)]);
   // A repair reads a whole segment into memory, and so does each home of version 0.3.0 at its start.
@@ -92,6 +94,7 @@ export async function openStorage(
     clock: systemClock,
     data,
     limits,
+    quotaShare,
     syncIntervalMs,
     // A failover is routine in a cluster, and must not take retained messages back in time.
     syncsEachEntry: disk !== undefined,
@@ -111,11 +114,4 @@ export async function openStorage(
     loaded: () => engine.dropScanned?.(),
     close: () => data.close(),
   };
-}
-
-/** Opens a folder that reports one of `count` equal parts of the free space. */
-async function openFolder(path: string, count: number): Promise<Disk> {
-  const disk = await NodeDisk.open(path);
-  const freeBytes = disk.freeBytes.bind(disk);
-  return Object.assign(disk, { freeBytes: async () => (await freeBytes()) / count });
 }

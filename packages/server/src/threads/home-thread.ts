@@ -16,6 +16,8 @@ import { newPipe, openLink, openPipe } from './pipe.ts';
 export interface HomeParts extends Pick<ServerHost, 'front' | 'changeListeners'> {
   readonly number: number;
   readonly map: ShareMap;
+  /** The shared memory in which the homes publish their use of the disk. */
+  readonly quotaTable: Int32Array;
   /** Calls {@link HomeThread.pipeForPeer} of another home. */
   dial(home: number): Promise<number>;
   onCreated?(server: Administered): Promise<void>;
@@ -39,7 +41,7 @@ export class HomeThread {
    * @param others rejects if another home cannot start; this start then fails too
    */
   async start(source: LoadedConfig, others?: Promise<unknown>): Promise<HomeServer> {
-    const { front, changeListeners, number, map, onCreated } = this.#parts;
+    const { front, changeListeners, number, map, quotaTable, onCreated } = this.#parts;
     const count = map.homes.length;
     divideMemory(count);
     const home: HomeRole = {
@@ -48,7 +50,7 @@ export class HomeThread {
       ...(count > 1 && {
         brokerOptions: { mesh: this.#meshOptions() },
         limitsOf: limits => dividedLimits(limits, count),
-        storagePart: { folder: folderOf(`${number}`), count },
+        storagePart: { folder: folderOf(`${number}`), count, quotaShare: { table: quotaTable, index: number } },
       }),
       onRecovered: async server => {
         this.#recovered.resolve(server);

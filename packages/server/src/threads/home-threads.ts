@@ -35,10 +35,10 @@ export class HomeThreads {
 
   /** Resolves with the first home's server when all homes can take clients. */
   async start(source: LoadedConfig): Promise<HomeServer> {
-    const { map, onFailure, onEvict } = this.#parts;
+    const { map, quotaTable, onFailure, onEvict } = this.#parts;
     const { config, places } = source;
     for (let number = 1; number < map.homes.length; number += 1) {
-      this.#threads.push(this.#newThread({ number, map, config, places }));
+      this.#threads.push(this.#newThread({ number, map, quotaTable, config, places }));
     }
     const others = Promise.all(this.#threads.map(thread => thread.call('start')));
     // The first home awaits this, unless its own start fails earlier.

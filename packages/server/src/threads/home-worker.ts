@@ -1,7 +1,6 @@
 /** The entry of the thread of each home but the first. */
 
 import { parentPort, workerData } from 'node:worker_threads';
-import type { ShareMap } from '@godwit/broker';
 import { systemClock } from '@godwit/runtime';
 import { PortCalls } from '@godwit/runtime/port-calls';
 import { dedicateThread, nativeMissing } from '@godwit/transport-linux';
@@ -13,10 +12,7 @@ import { type LogSink, ThreadLog } from './thread-log.ts';
 
 type Settings = Omit<LoadedConfig, 'again'>;
 
-export interface HomeData extends Settings {
-  readonly number: number;
-  readonly map: ShareMap;
-}
+export interface HomeData extends Settings, Pick<HomeParts, 'number' | 'map' | 'quotaTable'> {}
 
 /** The main thread, as a home sees it. */
 export interface HomeOwner extends Pick<HomeParts, 'dial'> {
@@ -33,12 +29,13 @@ export interface HomeWorker
   configure(settings: Settings): Promise<void>;
 }
 
-const { number, map, config, places }: HomeData = workerData;
+const { number, map, quotaTable, config, places }: HomeData = workerData;
 let source: LoadedConfig = { config, places, again: async () => source };
 const log = new ThreadLog(config.log, (...record) => main.tell('log', ...record));
 const home = new HomeThread({
   number,
   map,
+  quotaTable,
   front: new FrontEnd(log, systemClock),
   changeListeners: async () => {},
   dial: peer => main.call('dial', peer),

@@ -5,6 +5,7 @@
 import type { AdminServer } from '@godwit/admin';
 import type { Broker, ShareMap } from '@godwit/broker';
 import { Serializer, systemClock } from '@godwit/runtime';
+import { newQuotaTable } from '@godwit/storage-local/internal';
 import type { Administered } from '../admin/admin-system.ts';
 import { threadsIssues } from '../config/checks/threads-rules.ts';
 import type { Config, ListenerConfig } from '../config/config.ts';
@@ -86,6 +87,7 @@ export class ThreadedServer {
     this.#homes = new HomeThreads({
       front,
       map,
+      quotaTable: newQuotaTable(map.homes.length),
       changeListeners: wanted => this.#onReload(wanted),
       onCreated: first => this.#administrate(first),
       onFailure: failure.resolve,

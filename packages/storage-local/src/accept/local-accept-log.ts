@@ -12,6 +12,10 @@ import { AcceptLane } from './accept-lane.ts';
 import { type AcceptStore, placeInBatch } from './accept-store.ts';
 import { LogUsage } from './log-usage.ts';
 import { MARK_BYTES_MAX } from './mark-book.ts';
+import { SharedQuota } from './shared-quota.ts';
+
+/** How often a full log looks whether the logs that share its quota have made room. */
+const sharedPollMs = 100;
 
 export interface LocalAcceptLogOptions {
   readonly clock: Clock;
@@ -45,6 +49,7 @@ export class LocalAcceptLog implements AcceptLog {
   /** Cost of the smallest offer refused since the last drain; infinite if none was. */
   #refusedCost = Number.POSITIVE_INFINITY;
   #checking = false;
+  #isPolling = false;
 
   constructor(options: LocalAcceptLogOptions) {
     const { clock, journal, store } = options;
@@ -56,7 +61,7 @@ export class LocalAcceptLog implements AcceptLog {
       onAccepted: upTo => this.#acceptedListener(upTo),
       onRoom: () => this.#tellDrained(),
     });
-    this.usage = new LogUsage(options.stats, options.quota.bytesMax);
+    this.usage = new LogUsage(options.stats, options.quota);
     this.#clock = clock;
     this.#journal = journal;
     this.#quota = options.quota;
@@ -79,7 +84,7 @@ export class LocalAcceptLog implements AcceptLog {
     this.#loading = true;
     try {
       this.#next = await this.#store.load(visitor, this.#clock);
-      this.usage.capacityBytes = Math.min(this.#quota.bytesMax, this.#store.capacityBytes);
+      this.usage.diskBytes = this.#store.capacityBytes;
       this.#quota.charge(this.#stats.entries * ITEM_BYTES + this.#stats.entryBytes);
     } catch (error) {
       this.#onError(error);
@@ -222,7 +227,19 @@ export class LocalAcceptLog implements AcceptLog {
     // Delayed writes hold room, which they free once they are done.
     this.#journal.flush();
     this.#onRoom();
+    if (this.#quota instanceof SharedQuota) this.#pollForRoom();
     return 0;
+  }
+
+  #pollForRoom(): void {
+    if (this.#isPolling || this.#refusedCost === Number.POSITIVE_INFINITY) return;
+    this.#isPolling = true;
+    this.#clock.after(sharedPollMs, () => {
+      this.#isPolling = false;
+      if (!this.#open || this.#journal.error !== null) return;
+      this.#tellDrained();
+      this.#pollForRoom();
+    });
   }
 
   #checkSoon(): void {
