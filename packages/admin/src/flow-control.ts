@@ -21,6 +21,9 @@ export interface FlowInfo {
   readonly stuck?: { readonly topic: string; readonly reason: string } | null;
   readonly error: string | null;
   readonly retryInSeconds: number | null;
+  readonly advice?: string | undefined;
+  readonly homes?: readonly number[];
+  readonly missingHomes?: readonly number[];
 }
 
 export interface FlowMessage {
@@ -47,7 +50,13 @@ export interface FlowControl {
     name: string,
     limit: number,
   ): Promise<
-    readonly { reason: string; message: FlowMessage; payloadHex?: string; decoded?: string }[]
+    readonly {
+      reason: string;
+      message: FlowMessage;
+      payloadHex?: string;
+      decoded?: string;
+      payloadBytes?: number;
+    }[]
   >;
   clearDeadLetters(name: string): Promise<number>;
   latestMessage(name: string): FlowMessage | null;

@@ -15,6 +15,8 @@ export { type RecordedAlarm, recordAlarm } from './events/recorded-alarm.ts';
 export { brokerMark, readBrokerMark } from './format/broker-mark.ts';
 export {
   backlogName,
+  flowPartsFormat,
+  formatOfSetting,
   formatOfUser,
   homeOwner,
   homesFormat,

@@ -201,6 +201,12 @@ export const flowKeys: Keys<FlowSettings> = {
     type: oneOf(['none', 'lines', 'array']),
     help: 'To HTTP: sends many records in one request, as lines or as a JSON array. Default: `none`.',
   },
+  everyHome: {
+    type: boolean,
+    help:
+      'On threads and in a cluster: each home writes the messages of its own publishers, and ' +
+      'has `bytesMax` for them. Default: false.',
+  },
   bytesMax: {
     type: integer(1024, 2 ** 40),
     default: 1024 ** 3,

@@ -11,6 +11,7 @@ import { firstShareMap, memoryShareStore, setHomes, settingsFormat } from '@godw
 import { systemClock } from '@godwit/runtime';
 import { DataDirectory, LocalEngine, NodeDisk, openEngine } from '@godwit/storage-local';
 import { Fixture } from '@godwit/testkit/fixture';
+import { preparePartsOf } from '../../flows/src/homes/part-calls.ts';
 import { withEngine } from '../src/data/data-folder.ts';
 import { exportStore, importStore, inspectStore } from '../src/data/store.ts';
 
@@ -166,6 +167,18 @@ test("older data gets format 7 with another broker's hash, and keeps all else", 
     before.filter(line => !after.includes(line)),
     [],
   );
+});
+
+test('older data gets format 8 with a flow on every home, and keeps all else', async t => {
+  const folder = await folderWith(t, format3);
+  const before = await linesOf(folder);
+  await withEngine(folder, async engine => {
+    await engine.start();
+    const flows = [{ name: 'all', from: 'a/#', to: 'r:rows', everyHome: true }];
+    equal(await preparePartsOf({ flows }, engine), null);
+  });
+  equal((await inspectStore(folder, 0)).format, 8);
+  deepEqual(await linesOf(folder), before);
 });
 
 test('an import raises the format only for rows that an older version would misread', async t => {

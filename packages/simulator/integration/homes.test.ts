@@ -32,6 +32,17 @@ for (const more of [['slow-readers'], ['strict-order']]) {
   });
 }
 
+// In the first seed, a home leaves while its part of the flow has a backlog.
+test('a flow on every home and a balanced group lose nothing when homes come and go', async () => {
+  await using thread = new SimulatorThread();
+  const all = ['flows', 'every-home', 'balanced', 'crashes'];
+  for (let seed = 1; seed <= repeats(1, 20); seed += 1) {
+    const faults = await thread.faultsOf({ seed, steps, homes: 3, switches: all });
+    const command = `npm run simulate -- --homes 3 --seed ${seed} --steps ${steps} --only ${all}`;
+    assert.deepEqual(faults, [], command);
+  }
+});
+
 test('the model sees it when the homes ignore delivery.strictOrder', async () => {
   const fault: Fault = {
     config: config => ({ ...config, delivery: { ...config.delivery, strictOrder: false } }),

@@ -1,5 +1,5 @@
 /** Regression seeds: each once found a fault in the broker, its engine or the model. */
-import { allSwitches, orderSwitches } from './swarm.ts';
+import { allSwitches, undrawnSwitches } from './swarm.ts';
 
 export interface FailedOnce {
   readonly seed: number;
@@ -11,7 +11,7 @@ export interface FailedOnce {
 
 /** The switches that are on when these are off. Three more switches are always off. */
 function allBut(...off: readonly string[]): string[] {
-  const leftOut = [...off, ...orderSwitches, 'hooks', 'stored-rights', 'takeovers'];
+  const leftOut = [...off, ...undrawnSwitches, 'hooks', 'stored-rights', 'takeovers'];
   return allSwitches.filter(name => !leftOut.includes(name));
 }
 

@@ -47,13 +47,19 @@ export const allSwitches: readonly string[] = [
   ...Object.keys(features),
   ...plainFaults,
   ...['exports', 'changes', 'delayed-syncs', 'stored-rights', 'strict-order', 'own-calendars'],
+  ...['balanced', 'every-home'],
 ];
-/** No seed draws these switches, because other features assume one calendar and their own topics. */
-export const orderSwitches: readonly string[] = [
+/**
+ * No seed draws these switches. Other features assume one calendar and their own topics, and the
+ * last two switches have runs of their own with several homes.
+ */
+export const undrawnSwitches: readonly string[] = [
   'order',
   'slow-readers',
   'strict-order',
   'own-calendars',
+  'balanced',
+  'every-home',
 ];
 
 /** What does not apply to a cluster's node, whose disk is only a cache of the log servers. */
@@ -73,7 +79,7 @@ export function draw(
   const random = new SeededRandom((seed * 31 + 5) >>> 0);
   const chance = random.pick([0.3, 0.6, 0.9]);
   const drawn = allSwitches.filter(
-    name => name !== 'takeovers' && !orderSwitches.includes(name) && random.chance(chance),
+    name => name !== 'takeovers' && !undrawnSwitches.includes(name) && random.chance(chance),
   );
   const drawnHomes = random.pick([1, 1, 1, 3]);
   const homes = givenHomes ?? drawnHomes;

@@ -18,11 +18,11 @@ import {
 import { Quota } from '@godwit/storage/adapter';
 import { AcceptStore } from './accept/accept-store.ts';
 import { LocalAcceptLog } from './accept/local-accept-log.ts';
+import { type QuotaShare, SharedQuota } from './accept/shared-quota.ts';
 import type { DataDirectory } from './data-directory.ts';
 import { diskFailure } from './disk/disk-failure.ts';
 import { Journal, type JournalEvents } from './journal.ts';
 import { completeLimits, type LocalLimits } from './local-limits.ts';
-import { type QuotaShare, SharedQuota } from './accept/shared-quota.ts';
 import { LocalStats } from './local-stats.ts';
 import { FILE_LIST, FileList } from './log/file-list.ts';
 import { openSegments, readSegments } from './log/segment-files.ts';

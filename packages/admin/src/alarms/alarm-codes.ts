@@ -52,6 +52,7 @@ export const flowAlarmFields = {
   'flow-dead-letters': ['flow', 'count'],
   'flow-dead-letters-lost': ['flow', 'count'],
   'flow-target-lost': ['flow', 'count'],
+  'flow-holds-home': ['flow', 'home', 'count'],
 } as const;
 
 /** The alarms named `cluster`. */

@@ -73,6 +73,17 @@ const flow = z.object({
   error: text.describe('Why the flow stands still now.'),
   lastError: z.object({ message: z.string(), atMs: z.int() }).nullable(),
   retryInSeconds: z.int().nullable(),
+  advice: z.string().optional().describe('What limits the rate of the flow, and the cure.'),
+  homes: z
+    .array(z.int())
+    .optional()
+    .describe(
+      'The homes that have a part, if there are several. `bytesMax` holds for each, and `room` is that of the fullest.',
+    ),
+  missingHomes: z
+    .array(z.int())
+    .optional()
+    .describe('The homes whose figures are missing or out of date.'),
 }) satisfies z.ZodType<FlowAnswer>;
 
 const trial = z.object({
@@ -388,7 +399,7 @@ export const flowRoutes: readonly ApiRoute[] = [
             payload,
             payloadHex: letter.payloadHex,
             decoded: letter.decoded,
-            payloadBytes: bytes.length,
+            payloadBytes: letter.payloadBytes ?? bytes.length,
           });
         }
       }

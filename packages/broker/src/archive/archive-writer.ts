@@ -9,6 +9,7 @@ import { type BrokerMark, brokerMark, writeBrokerMark } from '../format/broker-m
 import { EntryWriter, type TargetInit } from '../format/entry-writer.ts';
 import {
   fleetFormat,
+  formatOfSetting,
   formatOfUser,
   homeOwner,
   homesFormat,
@@ -254,7 +255,7 @@ export class ArchiveWriter {
       throw new RangeError('value: is not JSON', { cause });
     }
     const user = formatOfUser(Object.keys(record), record);
-    const format = { ban: 0, user, setting: settingsFormat }[kind];
+    const format = { ban: 0, user, setting: formatOfSetting(key, Object(record)) }[kind];
     if (format > 0) await this.#engine.useFormat?.(format);
     const bytes = new TextEncoder().encode(value);
     this.#put(table.put(key, bytes), key.length + bytes.length);

@@ -82,3 +82,12 @@ test('reject: a 3.1.1 publisher gets no PUBACK for a retained message above the 
   client.send(publishOf('t', 'x', { qos: 1, retain: true }));
   await client.expectClosed();
 });
+
+test("the queues of other homes on the same disk count like this home's other queues", () => {
+  const quotaWith = (use: object): number => {
+    const usage = { entries: 0, entryBytes: 0, capacityBytes: 8 * GiB, ...use };
+    return new QueueQuotas({ usage }, { size: 1000 }, 3.7e9).bytesMax(0, 0) / GiB;
+  };
+  const uses = [{}, { entryBytes: 3 * GiB }, { otherLogsBytes: 3 * GiB }];
+  assert.deepEqual(uses.map(quotaWith), [4, 2, 2]);
+});

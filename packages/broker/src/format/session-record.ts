@@ -66,6 +66,14 @@ export function formatOfUser(
   return fields.some(one => one !== 'hash' && one !== 'groups') ? settingsFormat : 0;
 }
 
+/** The data format in which a flow can have a part on every home. */
+export const flowPartsFormat = 8;
+
+/** The oldest data format whose readers know a stored setting with this key and document. */
+export function formatOfSetting(key: string, document: object = {}): number {
+  return key.startsWith('flows/') && 'everyHome' in document ? flowPartsFormat : settingsFormat;
+}
+
 /** The owner of the records that a home keeps about its mesh. */
 export const homeOwner = '\0home';
 

@@ -110,7 +110,12 @@ for (const [home, disk] of [
       await published(boss, 'jobs', '100');
       removed.stream.destroy();
       deepEqual(await work(await worker('other', home)), ['2', '3']);
-      deepEqual(await work(await world.lasting(world.keyOn('a', 'removed'))), ['0', '1', '99', '100']);
+      deepEqual(await work(await world.lasting(world.keyOn('a', 'removed'))), [
+        '0',
+        '1',
+        '99',
+        '100',
+      ]);
     });
 
     test('an expired message does not move', async () => {

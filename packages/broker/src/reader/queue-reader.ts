@@ -69,6 +69,8 @@ export class QueueReader implements Reader, Receiver, SessionReader {
   readonly isDurable: boolean = true;
   bounds: ReaderBounds = { bytesMax: Number.POSITIVE_INFINITY, whenFull: 'drop-oldest' };
   owner: ReaderOwner | null = null;
+  readerName: string | undefined;
+  part: Receiver['part'];
   /** The filters that bring new messages. */
   filters: readonly string[] = [];
   readonly leads: ClockLeads;

@@ -122,7 +122,7 @@ export class ReaderTable implements Readers {
     return await this.#inTurn(async () => {
       const row = this.#rows.get(`${kind}/${name}`) ?? (await this.#create(kind, name));
       row.reader.setBounds({ bytesMax, whenFull });
-      this.#subscribe(row, filters);
+      this.#subscribe(row, filters, options.part);
       return row.reader;
     });
   }
@@ -195,6 +195,7 @@ export class ReaderTable implements Readers {
     const cache = key.startsWith('flow/') ? new ChunkCache(0) : this.#cache;
     const parts = { clock, durability: durability!, durable: durableOf(session)!, stream, cache };
     const reader = new QueueReader({ ...parts, clientId: session.clientId, share: this.#share });
+    if (key.startsWith('flow/')) reader.readerName = key.slice('flow/'.length);
     const row = { session, reader, subscriptions: [] };
     this.#rows.set(key, row);
     Object.assign(this.#share, shareAmong(this.#rows.size, this.#context.memory));
@@ -206,10 +207,11 @@ export class ReaderTable implements Readers {
     this.#context.sessions.reserved.delete(session.clientId);
   }
 
-  #subscribe(row: Row, filters: readonly string[]): void {
+  #subscribe(row: Row, filters: readonly string[], part?: ReaderOptions['part']): void {
     const { router, queueGate } = this.#context;
     for (const subscription of row.subscriptions) router.remove(subscription);
     row.reader.filters = filters;
+    row.reader.part = part;
     row.subscriptions = [...new Set(filters)].map(
       filter => new Subscription(row.reader, filter, asPublished, null),
     );
@@ -219,7 +221,8 @@ export class ReaderTable implements Readers {
       .some(({ reader }) => reader.bounds.whenFull === 'refuse');
   }
 
-  #check(name: string, { filters, bytesMax = 1, whenFull = 'refuse' }: ReaderOptions): void {
+  #check(name: string, options: ReaderOptions): void {
+    const { filters, part, bytesMax = 1, whenFull = 'refuse' } = options;
     const fail = (text: string): never => {
       throw new RangeError(`reader ${JSON.stringify(name)}: ${text}`);
     };
@@ -229,6 +232,8 @@ export class ReaderTable implements Readers {
     if (!readerNameForm.test(name)) fail('the name must match [a-z][a-z0-9_-]{0,31}');
     const bad = filters.find(filter => parseTopicFilter(filter)?.share !== null);
     if (bad !== undefined) fail(`${JSON.stringify(bad)} is shared or is not a topic filter`);
+    if (part !== undefined && filters.length > 1)
+      fail('a reader with parts has at most one filter');
     if (!(bytesMax >= 1)) fail(`bytesMax is ${bytesMax}; expected 1 or more`);
     if (whenFull !== 'refuse' && whenFull !== 'drop-oldest') {
       fail(`whenFull is ${JSON.stringify(whenFull)}; expected "drop-oldest" or "refuse"`);

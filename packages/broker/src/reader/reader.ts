@@ -14,6 +14,12 @@ export interface ReaderBounds {
 export interface ReaderOptions extends Partial<ReaderBounds> {
   /** Topic filters, none of them shared. A message that matches several is read once. */
   readonly filters: readonly string[];
+  /**
+   * Divides a reader with one filter among the homes of a mesh. An `other` part gets the messages
+   * that are published on its own home. The reader of the same name on one home is the `first` part,
+   * and gets every message that no other part has taken. All homes must know data format 8.
+   */
+  readonly part?: 'first' | 'other' | undefined;
 }
 
 /** Messages in order. The arrays are the caller's and can be transferred to another thread. */

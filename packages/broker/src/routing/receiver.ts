@@ -21,6 +21,10 @@ export interface Receiver {
   readonly isConnected?: boolean;
   /** The receiver stands for subscribers on another home. */
   readonly isRemote?: boolean;
+  /** The name of a reader in `Broker.readers`, on this home or on another. */
+  readonly readerName?: string | undefined;
+  /** Set if that reader has parts on several homes; see `ReaderOptions.part`. */
+  readonly part?: 'first' | 'other' | undefined;
   /** Sends, queues or drops a message. Call `message.kept()` to hold it beyond this call. */
   offer(message: Message, terms: DeliveryTerms): void;
   /** Takes all messages of a run or none. @returns false to get them through {@link offer} */

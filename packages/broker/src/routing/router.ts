@@ -43,6 +43,8 @@ export class Router {
   generation: number;
   /** The shared subscriptions that have members, by filter with `$share/name/`. */
   readonly groups: Map<string, SharedGroup>;
+  /** The number of subscriptions whose receiver is a part of a reader. */
+  partCount = 0;
   /** Called when a shared subscription loses a message. */
   onSharedDrop?: (cause: 'no_member' | 'expired', shareName: string, topic: string) => void;
   /** The prefixes below which only the broker publishes, and whether clients may subscribe there. */
@@ -96,6 +98,7 @@ export class Router {
     const isAlone = found === undefined && groupName === null;
     if (interest !== found) this.#filters.set(filter, isAlone ? subscription : interest);
     this.observer?.count(subscription, 1);
+    if (isPart(subscription)) this.partCount += 1;
     if (groupName !== null) this.groups.set(subscription.filter, interest.groups!.get(groupName)!);
     this.noteChange(filter);
   }
@@ -105,7 +108,10 @@ export class Router {
     const found = this.#filters.get(filter);
     if (found === undefined) return;
     const interest = interestOf(found);
-    if (subscription.position >= 0) this.observer?.count(subscription, -1);
+    if (subscription.position >= 0) {
+      this.observer?.count(subscription, -1);
+      if (isPart(subscription)) this.partCount -= 1;
+    }
     interest.remove(subscription, groupName);
     if (groupName !== null && !interest.groups?.has(groupName))
       this.groups.delete(subscription.filter);
@@ -299,7 +305,13 @@ export class Router {
     route.plainQoS = route.hasControl || route.steps.length > 0 ? -1 : match.plainQoS;
     // The fast lane sends to other homes only whole runs, and it splits a run for a group.
     if (this.observer !== null && route.groups.length > 0 && leavesHome(route)) route.plainQoS = -1;
+    // A run cannot tell another home which parts of readers have taken it.
+    if (this.partCount > 0 && route.subscriptions.some(isPart)) route.plainQoS = -1;
   }
+}
+
+function isPart({ receiver }: Subscription): boolean {
+  return receiver.part !== undefined;
 }
 
 function leavesHome({ subscriptions, groups }: Route): boolean {

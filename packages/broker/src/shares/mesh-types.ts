@@ -28,6 +28,8 @@ export interface MeshOptions {
   readonly onLinkWarning?: ((text: string) => void) | undefined;
   /** Whether clients of 5.0 get a DISCONNECT when their share moves. Default: always. */
   readonly notifies?: () => boolean;
+  /** While this returns true, a leaving home gives away its shares but stays in the map. Default: never. */
+  readonly mustStay?: () => boolean;
 }
 
 /** Another home, as this home sees it. Counters start with the broker. */

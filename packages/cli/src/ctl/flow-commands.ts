@@ -53,7 +53,13 @@ export const flowCommands: readonly CtlCommand[] = [
       const answer = await api.call<{ isCopy: boolean; items: FlowInfo[] }>('GET', '/flows');
       if (json !== undefined) print(answer);
       else process.stdout.write(table(answer.items.map(rowOf), columns));
-      for (const { name, stuck, skippedRows, counts } of json === undefined ? answer.items : []) {
+      for (const flow of json === undefined ? answer.items : []) {
+        const { name, stuck, skippedRows, counts, advice, missingHomes } = flow;
+        if (advice) process.stderr.write(`${name}: ${advice}\n`);
+        if (missingHomes)
+          process.stderr.write(
+            `${name} has no current figures from these homes: ${missingHomes.join(', ')}\n`,
+          );
         if (counts.filtered > 0 && counts.done === 0)
           process.stderr.write(
             `${name} has filtered out all its messages so far: ${grouped(counts.filtered)}\n`,

@@ -11,6 +11,7 @@ import { parseEndpoint } from '../rules/endpoint.ts';
 import { RuleSyntaxError } from '../rules/expression.ts';
 import { Rule } from '../rules/rule.ts';
 import { bridgeFaults } from './bridge-checks.ts';
+import { everyHomeFault } from './every-home-fault.ts';
 import { findLoop } from './find-loop.ts';
 import { loginFaults } from './login-checks.ts';
 import { parseRemoteUrl } from './remote-address.ts';
@@ -56,6 +57,10 @@ export function checkFlows(settings: FlowsSettings): FlowFault[] {
     ...flows.flatMap((flow, index) => below(['flows', `${index}`], flowFaults(flow, settings))),
   ];
   if (faults.length > 0) return faults;
+  for (const [index, flow] of flows.entries()) {
+    const message = flow.everyHome ? everyHomeFault(flow, settings) : null;
+    if (message !== null) return [{ path: ['flows', `${index}`, 'everyHome'], message }];
+  }
   const toFiles = flows.filter(({ to }) =>
     /^\s*(file|s3):/i.test(remoteOf(settings, to)?.url ?? ''),
   );

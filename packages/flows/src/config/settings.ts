@@ -43,6 +43,7 @@ export interface FlowSettings
     Partial<ReaderBounds> {
   readonly name: string;
   readonly from: string;
+  readonly everyHome?: boolean | undefined;
   readonly sendRetained?: boolean | undefined;
 }
 

@@ -145,6 +145,21 @@ export class DeadLetters {
     });
   }
 
+  /** Adds the letters to those of another part of the flow. */
+  copyTo(other: DeadLetters): Promise<void> {
+    return this.#turns.run(async () => {
+      for (const summary of this.#summaries) {
+        const letters = await this.#openLetters(summary);
+        // The other queue has never had these messages, and a flow with parts replaces nothing by key.
+        await other.add(
+          letters.map(({ reason, message: { packet, origin, timeMs } }) => {
+            return { number: 0, key: '', origin, timeMs, packet, reason };
+          }),
+        );
+      }
+    });
+  }
+
   /** Deletes all letters. Resolves with their count. */
   clear(): Promise<number> {
     return this.#turns.run(async () => {

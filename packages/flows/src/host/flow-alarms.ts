@@ -1,5 +1,5 @@
 /** The alarms of flows. `critical` means that messages are being lost or that a person has to act. */
-import type { Flow } from './flow.ts';
+import type { FlowReport } from './flow.ts';
 
 /** The facts of each code. */
 interface Facts {
@@ -13,6 +13,7 @@ interface Facts {
   'flow-dead-letters': { flow: string; count: number };
   'flow-dead-letters-lost': { flow: string; count: number };
   'flow-target-lost': { flow: string; count: number };
+  'flow-holds-home': { flow: string; home: string; count: number };
 }
 
 export interface FlowAlarm {
@@ -72,27 +73,32 @@ const wordings: { readonly [Code in keyof Facts]: (facts: Facts[Code]) => FlowAl
     message: `the target of flow ${flow} has lost up to ${count} ${count === 1 ? 'message' : 'messages'} that it had acknowledged`,
     nextStep: `check the target's persistence and replication, unless it was restored from a backup; "godwit ctl flow ${flow} resume" ends this alarm`,
   }),
+  'flow-holds-home': ({ flow, home, count }) => ({
+    severity: 'warning',
+    message: `home ${home} cannot leave, because flow ${flow} has ${count} undelivered ${count === 1 ? 'message' : 'messages'} there`,
+    nextStep: `let the flow deliver its backlog, and retry or delete its dead letters; "godwit ctl flow ${flow}" shows both`,
+  }),
 };
 
 export function flowAlarm<Code extends keyof Facts>(code: Code, facts: Facts[Code]): FlowAlarm {
   return { ...wordings[code](facts), code, facts };
 }
 
-export function* alarmsOf(one: Flow): Generator<FlowAlarm> {
-  const { name: flow, state, error, room, waitingMessages, deadLetters, counts } = one.status();
-  const { monitor, dead } = one.parts;
+export function* alarmsOf(report: FlowReport): Generator<FlowAlarm> {
+  const { name: flow, state, error, room, waitingMessages, deadLetters, counts } = report.status;
+  const { isDropping, lostAtTarget, evictedLetters } = report;
   if (state === 'gone') {
     if (waitingMessages > 0) yield flowAlarm('flow-gone', { flow, count: waitingMessages });
     return;
   }
   if (error !== null) yield flowAlarm('flow-error', { flow, state, error });
   else if (state === 'paused' && waitingMessages > 0) yield flowAlarm('flow-paused', { flow });
-  if (monitor.isDropping) yield flowAlarm('flow-dropping', { flow, count: counts.dropped });
+  if (isDropping) yield flowAlarm('flow-dropping', { flow, count: counts.dropped });
   else if (room < roomMin)
     yield flowAlarm('flow-almost-full', { flow, percent: 100 - Math.floor(room * 100) });
-  if (monitor.lostAtTarget > 0)
-    yield flowAlarm('flow-target-lost', { flow, count: monitor.lostAtTarget });
-  if (dead.evicted > 0) yield flowAlarm('flow-dead-letters-lost', { flow, count: dead.evicted });
+  if (lostAtTarget > 0) yield flowAlarm('flow-target-lost', { flow, count: lostAtTarget });
+  if (evictedLetters > 0)
+    yield flowAlarm('flow-dead-letters-lost', { flow, count: evictedLetters });
   else if (deadLetters > 0) yield flowAlarm('flow-dead-letters', { flow, count: deadLetters });
 }
 

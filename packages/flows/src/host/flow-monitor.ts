@@ -21,7 +21,7 @@ export interface FlowSample {
 /** Decoded metrics, gaps in `seq` and requests for a new birth, since the start. */
 export type SparkplugCounts = Record<'metrics' | 'gaps' | 'rebirths', number>;
 
-const samplesMax = 600;
+export const samplesMax = 600;
 /** A flow that has dropped messages raises an alarm for this long. */
 const dropAlarmMs = 60_000;
 

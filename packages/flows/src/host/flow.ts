@@ -49,6 +49,19 @@ export interface FlowStatus
   readonly error: string | null;
   readonly lastError: FlowMonitor['lastError'];
   readonly retryInSeconds: number | null;
+  /** Present while the flow's own thread limits its rate, or `everyHome` is not in force. */
+  readonly advice?: string | undefined;
+  /** Present if the flow has parts on several homes. */
+  readonly homes?: readonly number[];
+  readonly missingHomes?: readonly number[];
+}
+
+/** A flow's status, and the further facts that its alarms need. */
+export interface FlowReport {
+  readonly status: FlowStatus;
+  readonly isDropping: boolean;
+  readonly lostAtTarget: number;
+  readonly evictedLetters: number;
 }
 
 /** The pause before a run that broke down is started again. */

@@ -1,5 +1,5 @@
 /** All flows of one broker: follows the configuration, and does what operators ask for. */
-import type { Broker } from '@godwit/broker';
+import type { Broker, ReaderOptions } from '@godwit/broker';
 import { topicMatchesFilter } from '@godwit/protocol';
 import {
   type Clock,
@@ -37,12 +37,13 @@ import { decodeMessage } from '../run/queued-message.ts';
 import { FlowThreads } from '../thread/flow-threads.ts';
 import type { BinaryView } from './binary-view.ts';
 import { DeadLetters, type StoredLetter } from './dead-letters.ts';
-import { Flow, type FlowStatus } from './flow.ts';
+import { Flow, type FlowReport, type FlowStatus } from './flow.ts';
 import { alarmsOf, copyAdvice, type FlowAlarm, flowAlarm } from './flow-alarms.ts';
 import type { FlowLog, FlowSample } from './flow-monitor.ts';
 import { certificateOf, type FlowHost } from './reader-port.ts';
 import { SavedState } from './saved-state.ts';
 import { StateTopics } from './state-topics.ts';
+import { threadAdvice } from './thread-advice.ts';
 
 export interface FlowsOptions {
   /** A started broker that was given `readers: readersOf(settings)`. All its readers are flows. */
@@ -59,6 +60,9 @@ export interface FlowsOptions {
   /** Replaces the worker threads. */
   readonly runner?: FlowRunner;
 }
+
+/** A dead letter for display. With `payloadBytes`, its payload may have been shortened. */
+export type ShownLetter = StoredLetter & BinaryView & { readonly payloadBytes?: number };
 
 /** Viewing runs in the broker's thread, so it decodes fewer values than a flow. */
 const viewedValuesMax = 5000;
@@ -77,19 +81,26 @@ export class Flows {
   #isClosed = false;
 
   /** Loads the state of earlier runs. Nothing flows before {@link apply}. */
-  static async open(options: FlowsOptions): Promise<Flows> {
+  static open(options: FlowsOptions): Promise<Flows> {
+    return Flows.openAs(options, state => new Flows(options, state));
+  }
+
+  protected static async openAs<T extends Flows>(
+    options: FlowsOptions,
+    create: (state: SavedState) => T,
+  ): Promise<T> {
     const { engine, random = systemRandom, dataId, log } = options;
     const state = await SavedState.open(engine.streams!, random);
     if (state.flows.size === 0 && !state.isOutdated && state.dataId !== dataId) {
       Object.assign(state, { dataId, brokerId: state.newId() });
     }
-    const flows = new Flows(options, state);
+    const flows = create(state);
     if (flows.isCopy) log('error', 'all flows are paused', { reason: copyAdvice });
     flows.#sample();
     return flows;
   }
 
-  private constructor(options: FlowsOptions, state: SavedState) {
+  protected constructor(options: FlowsOptions, state: SavedState) {
     const { broker, engine, log, clock = systemClock } = options;
     const stateTopics = new StateTopics(broker);
     this.#options = options;
@@ -100,7 +111,7 @@ export class Flows {
       state,
       log,
       isCurrent: () => engine.isCurrent?.() ?? true,
-      onConnection: () => stateTopics.update(this.#settings, this.#flows.values()),
+      onConnection: () => stateTopics.update(this.#settings, this.flowsWithStateTopics()),
     };
   }
 
@@ -113,13 +124,13 @@ export class Flows {
   apply(settings: FlowsInUse): Promise<void> {
     return this.#turns.run(async () => {
       const { broker, engine, runner = this.#threads.run } = this.#options;
-      const wanted = new Map(allFlows(settings).map(flow => [flow.name, flow]));
+      const wanted = new Map(this.wantedFlows(settings).map(flow => [flow.name, flow]));
       const flows: Flow[] = [];
       for (const name of new Set([...wanted.keys(), ...broker.readers.names])) {
         const flow = wanted.get(name);
         const reader = await broker.readers.set(
           name,
-          flow ? readerOf(flow) : { filters: [], bytesMax: Infinity },
+          flow ? this.readerOf(flow) : { filters: [], bytesMax: Infinity },
         );
         flows.push(
           this.#flows.get(name) ??
@@ -160,16 +171,14 @@ export class Flows {
   }
 
   list(): FlowStatus[] {
-    return Array.from(this.#flows.values(), flow => {
-      const isHeld = this.isCopy && flow.settings !== null;
-      const status = flow.status();
-      const to = status.to && shownToOf(status.to, remoteOf(this.#settings, status.to));
-      return { ...status, to, ...(isHeld && { state: 'paused', error: 'the data is a copy' }) };
+    return this.reports().map(({ status }) => {
+      const isHeld = this.isCopy && status.state !== 'gone';
+      return isHeld ? { ...status, state: 'paused', error: 'the data is a copy' } : status;
     });
   }
 
   alarms(): FlowAlarm[] {
-    const alarms = this.#flows.values().flatMap(alarmsOf).toArray();
+    const alarms = this.reports().values().flatMap(alarmsOf).toArray();
     if (!this.isCopy) return alarms;
     return [flowAlarm('flow-all-paused', {}), ...alarms];
   }
@@ -194,7 +203,7 @@ export class Flows {
   }
 
   /** The newest dead letters first. */
-  deadLetters(name: string, limit: number): Promise<readonly (StoredLetter & BinaryView)[]> {
+  deadLetters(name: string, limit: number): Promise<readonly ShownLetter[]> {
     return this.#get(name).deadLetters(limit);
   }
 
@@ -294,6 +303,42 @@ export class Flows {
     return source === null || this.isCopy ? null : this.#endSession(name, source);
   }
 
+  /** The flows that this home runs, or keeps messages for. */
+  protected wantedFlows(settings: FlowsInUse): FlowSettings[] {
+    return allFlows(settings);
+  }
+
+  protected readerOf(flow: FlowSettings): ReaderOptions {
+    return readerOf(flow);
+  }
+
+  protected flowsWithStateTopics(): Iterable<Flow> {
+    return this.#flows.values();
+  }
+
+  protected reports(): FlowReport[] {
+    return Array.from(this.#flows.values(), flow => {
+      const { isDropping, lostAtTarget } = flow.parts.monitor;
+      const status = this.#statusOf(flow);
+      return { status, isDropping, lostAtTarget, evictedLetters: flow.parts.dead.evicted };
+    });
+  }
+
+  /** Runs once a second. */
+  protected tick(): void {
+    this.#threads.sample();
+    for (const flow of this.#flows.values()) flow.tick();
+  }
+
+  #statusOf(flow: Flow): FlowStatus {
+    const status = flow.status();
+    const to = status.to && shownToOf(status.to, remoteOf(this.#settings, status.to));
+    const sharing = this.#threads.flowsOnSaturatedThread(flow.name);
+    if (sharing === 0 || status.state !== 'flowing' || status.behindSeconds < 2)
+      return { ...status, to };
+    return { ...status, to, advice: threadAdvice(flow.settings!, this.#settings, sharing) };
+  }
+
   async #endSession(name: string, { remote, place }: Endpoint): Promise<string | null> {
     const { state, clock } = this.#host;
     const settings = this.#knownRemotes.get(remote!);
@@ -352,10 +397,10 @@ export class Flows {
   }
 
   async #assignJobs(): Promise<void> {
-    await Promise.all(this.#flows.values().map(flow => flow.assign(this.#jobOf(flow))));
+    await Promise.all(this.#flows.values().map(flow => flow.assign(this.jobOf(flow))));
   }
 
-  #jobOf({ settings: flow, fault, protobuf }: Flow): FlowJob | null {
+  protected jobOf({ settings: flow, fault, protobuf }: Flow): FlowJob | null {
     if (flow === null || fault !== null || this.#isClosed || this.isCopy) return null;
     const settings = this.#settings;
     const source = remoteOf(settings, flow.from) ?? null;
@@ -383,7 +428,7 @@ export class Flows {
   }
 
   #sample(): void {
-    for (const flow of this.#flows.values()) flow.tick();
+    this.tick();
     this.#timer = this.#host.clock.after(1000, () => this.#sample());
   }
 }

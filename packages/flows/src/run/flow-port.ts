@@ -16,6 +16,8 @@ export interface FlowJob {
   /** Null for this broker. */
   readonly target: RemoteSettings | null;
   readonly brokerId: string;
+  /** Set for a flow's part on another home than the first. It has its own position at the target. */
+  readonly home?: string | undefined;
   /** The broker's name as a site, which tells apart the gateways that were cloned from one disk. */
   readonly siteName?: string | undefined;
   /** Changes with the flow's `.proto` files. */

@@ -180,7 +180,7 @@ class Connector<T extends Closable> {
     const onDropped = (count: number): void => void port.countDropped(count);
     const context = {
       name: job.flow.name,
-      brokerId: job.brokerId,
+      brokerId: job.home === undefined ? job.brokerId : `${job.brokerId}h${job.home}`,
       clock,
       line: this.#line,
       servers: this.#servers,

@@ -104,7 +104,7 @@ export function decodeMessage(
   return message;
 }
 
-/** Prepares a message for `Reader.add`. `origin` and `timeMs` are given for a retry. */
+/** Prepares a message for `Reader.add`. A retry has an `origin`, and an older message a `timeMs`. */
 export function toQueued(
   message: Omit<FlowMessage, 'timeMs'>,
   origin: number | `held-${number}` | 'state' = 0,
@@ -117,7 +117,7 @@ export function toQueued(
     properties.userProperties = [...userProperties, [recordTimeName, `${message.recordTimeMs}`]];
   }
   let { topic } = message;
-  if (origin !== 0 || !isValidTopicName(topic) || wrapped.test(topic)) {
+  if (origin !== 0 || timeMs !== 0 || !isValidTopicName(topic) || wrapped.test(topic)) {
     const text = topic.slice(0, topicLengthMax).toWellFormed();
     topic = `$flow/${origin}/${timeMs}/${text.replace(/[%+#\0]/g, char => encodeURIComponent(char))}`;
   }

@@ -4,6 +4,7 @@
  */
 import { once } from 'node:events';
 import { extname } from 'node:path';
+import type { EventLoopUtilization } from 'node:perf_hooks';
 import { MessageChannel, Worker } from 'node:worker_threads';
 import { type Clock, sleep } from '@godwit/runtime';
 import type { FlowRunner } from '../run/flow-port.ts';
@@ -18,6 +19,7 @@ interface Running {
   readonly worker: Worker;
   /** Resolves with the cause when the thread has ended. */
   readonly ended: Promise<string>;
+  sampled?: EventLoopUtilization;
 }
 
 export class FlowThread {
@@ -44,6 +46,15 @@ export class FlowThread {
     closed.abort();
     if (!stop.aborted) throw new Error(`the thread of the flows ended: ${await ended}`);
   };
+
+  /** The part of the time since the last call in which the thread was busy, from 0 to 1. */
+  sampleLoad(): number {
+    if (this.#running === null) return 0;
+    const { worker, sampled } = this.#running;
+    const { utilization } = worker.performance.eventLoopUtilization(sampled);
+    this.#running.sampled = worker.performance.eventLoopUtilization();
+    return utilization;
+  }
 
   async close(): Promise<void> {
     await this.#running?.worker.terminate();

@@ -38,8 +38,9 @@ export interface Home extends Pick<OpenedHome, 'clock' | 'host' | 'role' | 'stor
 
 export function homeParts(home: Home): readonly Part[] {
   const everyHome = [limits, rules, schemas, streams, clientLimits, log, bans, files, listeners];
-  const firstHome = home.role.isFirst ? [sysTopics, dataDirectory, flows] : [];
-  return [...everyHome, events, ...firstHome].map(part => part(home));
+  const firstHome = home.role.isFirst ? [sysTopics, dataDirectory] : [];
+  const serving = home.role.isOffline ? [] : [flows];
+  return [...everyHome, events, ...firstHome, ...serving].map(part => part(home));
 }
 
 /**

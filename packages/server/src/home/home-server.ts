@@ -138,9 +138,9 @@ export class HomeServer {
     return this.#homeAdmin;
   }
 
-  /** The running flows; null until there is one. */
+  /** The running flows; null until there is one. The first home answers for the parts on other homes. */
   get flows(): Flows | null {
-    return this.#home.flows;
+    return this.#home.role.isFirst ? this.#home.flows : null;
   }
 
   /** Where clients connect: `mqtt://127.0.0.1:1883`, `wss://…/mqtt`, `unix:///run/a.sock`. */
@@ -308,6 +308,17 @@ export class HomeServer {
   async reload(): Promise<void> {
     await reloadFiles(this.#home);
     await this.#home.schemas?.reload();
+  }
+
+  /** Gives this home's parts of flows to home 0. Both homes must have `HomeRole.isOffline`. */
+  async handOverFlows(first: HomeServer): Promise<void> {
+    if (this.broker.readers.names.length === 0) return;
+    const { handOverParts } = await import('@godwit/flows/internal');
+    const [from, to] = [this.#home, first.#home].map(({ broker, storage }) => ({
+      broker,
+      engine: storage!.engine,
+    }));
+    await handOverParts(from, to, first.#home.live.merged);
   }
 
   /** Disconnects the clients, with the redirect in `shutdown`, and closes the storage. */

@@ -37,20 +37,25 @@ function hasFlows({ flows, failedFlows }: MergedConfig): boolean {
   return Boolean(flows?.length || failedFlows?.length);
 }
 
-/** Returns null if there is no flow, neither in the configuration nor in the data. */
+/** Returns null if the home has no flow, neither in the configuration nor in the data. */
 export async function openFlows(
   config: MergedConfig,
   broker: Broker,
   engine: Engine,
   host: ServerHost,
 ): Promise<Flows | null> {
-  if (!hasFlows(config) && broker.readers.names.length === 0) return null;
+  const isFirst = host.home?.isFirst ?? true;
+  const hasOwn = isFirst ? hasFlows(config) : config.flows?.some(flow => flow.everyHome);
+  if (!hasOwn && broker.readers.names.length === 0) return null;
   const { Flows, readersOf } = await import('@godwit/flows');
   // The first reader raises the data format, which replaces the file that identifies the data.
-  for (const reader of Object.entries(readersOf(config))) await broker.readers.set(...reader);
+  for (const reader of Object.entries(isFirst ? readersOf(config) : {}))
+    await broker.readers.set(...reader);
   const dataId = host.dataId ?? (await dataIdOf(config.storage.dataDir!));
   const frequent = new FrequentLog(host.front.log);
-  return Flows.open({
+  const homes = broker.mesh && (await import('@godwit/flows/internal'));
+  const OwnFlows = homes?.[isFirst ? 'FirstHomeFlows' : 'OtherHomeFlows'] ?? Flows;
+  return OwnFlows.open({
     broker,
     engine,
     dataId,

@@ -44,8 +44,9 @@ export function newBroker(
   hooks: Hooks,
   onFailure: (error: Error) => void,
 ): Broker {
+  const mesh = role.brokerOptions?.mesh;
   try {
-    return new Broker({
+    const broker: Broker = new Broker({
       limits: ownLimits(role, config.limits),
       // The homes that a cluster's node runs have one front end.
       memoryGroup: host.front,
@@ -65,6 +66,8 @@ export function newBroker(
       willGraceMs: host.willGraceMs ?? 0,
       downtimeDaysMax: config.storage.downtimeDaysMax,
       ...role.brokerOptions,
+      // A part of a flow is deleted once it is empty. Until then, its home must not leave.
+      ...(mesh && { mesh: { ...mesh, mustStay: () => broker.readers.names.length > 0 } }),
       onFailure: error => {
         host.front.log.error('the data directory failed; nothing is acknowledged any more', {
           error: error.message,
@@ -74,6 +77,7 @@ export function newBroker(
       },
       hooks: host.standIns?.hooks(hooks) ?? hooks,
     });
+    return broker;
   } catch (error) {
     storage?.close();
     throw error;

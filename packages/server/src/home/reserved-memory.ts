@@ -13,11 +13,13 @@ const poolThreads = Number(process.env.UV_THREADPOOL_SIZE) || 4;
 
 /** One home's part of the memory for doors, standbys, flows and password checks. */
 export function reservedBytes(config: Config): number {
-  const threads = doorCount(config, availableParallelism()) + (config.flows?.length ? 1 : 0);
+  const homes = config.threads?.homes ?? 1;
+  const { flows = [] } = config;
+  const flowThreads = flows.some(flow => flow.everyHome) ? homes : Math.min(1, flows.length);
+  const threads = doorCount(config, availableParallelism()) + flowThreads;
   const hasPasswords = config.authenticators.some(
     ({ type }) => type === 'password' || type === 'store',
   );
-  const homes = config.threads?.homes ?? 1;
   const atOnce =
     (hasPasswords ? homes * config.auth.checksMax : 0) || Math.min(2, config.admin.users.length);
   // Without this variable, each thread of the pool keeps the memory of its last check.

@@ -35,10 +35,12 @@ export interface StandIns {
 
 /** A home's place among the homes, each of which has a share of the sessions. */
 export interface HomeRole {
-  /** Only the first home runs the parts that must run once: flows, bridges and `$SYS` topics. */
+  /** Only the first home runs the parts that must run once: whole flows, bridges and `$SYS` topics. */
   readonly isFirst: boolean;
   /** The home queues the messages for the flows, even if it does not run them. Default: `isFirst`. */
   readonly hasReaders?: boolean;
+  /** The home only moves its data to other homes, and runs no parts of flows. */
+  readonly isOffline?: boolean;
   /** Added to the options of the home's broker. */
   readonly brokerOptions?: Partial<BrokerOptions>;
   /** Set if the homes divide one data directory. */

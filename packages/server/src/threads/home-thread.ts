@@ -50,7 +50,11 @@ export class HomeThread {
       ...(count > 1 && {
         brokerOptions: { mesh: this.#meshOptions() },
         limitsOf: limits => dividedLimits(limits, count),
-        storagePart: { folder: folderOf(`${number}`), count, quotaShare: { table: quotaTable, index: number } },
+        storagePart: {
+          folder: folderOf(`${number}`),
+          count,
+          quotaShare: { table: quotaTable, index: number },
+        },
       }),
       onRecovered: async server => {
         this.#recovered.resolve(server);

@@ -46,6 +46,8 @@ export async function moveShares(source: LoadedConfig, file: ShareFile, log: Log
   };
   try {
     await settled(homes.map(start)).catch(async () => Promise.reject(await failure.promise));
+    const byHome = new Map(servers.map(server => [server.broker.mesh!.self, server]));
+    for (const home of leaving) await byHome.get(home)!.handOverFlows(byHome.get('0')!);
     const moved = Promise.withResolvers<void>();
     for (const { broker, failed } of servers) {
       void failed.then(moved.reject);
@@ -71,6 +73,7 @@ function movingHost(
     changeListeners: async () => {},
     home: {
       isFirst: false,
+      isOffline: true,
       brokerOptions: { mesh },
       hasReaders: mesh.self === '0',
       onRecovered: async ({ broker }) => onRecovered(broker.mesh!),

@@ -13,12 +13,26 @@ export function flows(plant: Plant): Feature {
     world.trace.add(`the remote is ${mode}`);
     remote.mode = mode;
   };
-  remote.refuses = payload => JSON.parse(payload).number % 25 === 7;
+  const hasParts = world.switches.has('every-home');
+  let everyHome = true;
+  const toggle = (): void => {
+    everyHome = !everyHome;
+    world.trace.add(`everyHome is ${everyHome}`);
+    world.reconfigure();
+  };
+  // A dead letter would keep its home from leaving until an operator has dealt with it.
+  remote.refuses = payload => !hasParts && JSON.parse(payload).number % 25 === 7;
+  const modes: (typeof remote.mode)[] = ['up', hasParts ? 'down' : 'up', 'down', 'losesAnswers'];
   return {
-    settings: () => ({ flows: [{ name: 'out', from: filter.text, to: 'other:rows' }] }),
+    settings: () => ({
+      flows: [{ name: 'out', from: filter.text, to: 'other:rows', ...(hasParts && { everyHome }) }],
+      // The scripted remote takes the place of this one, whose kind only has to allow parts.
+      ...(hasParts && { remotes: { other: { url: 'nats://127.0.0.1' } } }),
+    }),
     actions: [
       filter.action,
-      [0.03, () => setMode(random.pick(['up', 'up', 'down', 'losesAnswers']))],
+      [0.03, () => setMode(random.pick(modes))],
+      ...(hasParts ? [[0.005, toggle] as const] : []),
     ],
     calm() {
       setMode('up');

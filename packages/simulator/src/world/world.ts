@@ -27,6 +27,7 @@ import { Machine } from './machine.ts';
 import { ScriptedRemote } from './scripted-remote.ts';
 import type { Trace } from './trace.ts';
 
+const strategies = ['round-robin', 'least-inflight', 'sticky-client'] as const;
 const endless = 0xffffffff;
 
 export class World {
@@ -89,7 +90,7 @@ export class World {
       },
       delivery: {
         queueFullPolicy: random.pick(['drop-newest', 'drop-oldest', 'reject']),
-        sharedStrategy: random.pick(['round-robin', 'least-inflight', 'sticky-client']),
+        sharedStrategy: switches.has('balanced') ? 'balanced' : random.pick(strategies),
       },
     };
     this.model = new Model({

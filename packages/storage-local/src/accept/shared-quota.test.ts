@@ -1,9 +1,9 @@
 import { deepEqual, equal } from 'node:assert/strict';
 import { test } from 'node:test';
 import { ITEM_BYTES } from '@godwit/storage/adapter';
+import { SimulatedDisk } from '@godwit/storage-local/simulated-disk';
 import { SeededRandom, VirtualClock } from '@godwit/testkit';
 import { DataDirectory } from '../data-directory.ts';
-import { SimulatedDisk } from '@godwit/storage-local/simulated-disk';
 import { LocalEngine } from '../local-engine.ts';
 import { LocalStats } from '../local-stats.ts';
 import { LogUsage } from './log-usage.ts';
@@ -14,7 +14,9 @@ const mib = 1024 ** 2;
 test('a log takes all but the reserves of the others, and wakes when they make room', async () => {
   const [clock, table] = [new VirtualClock(), newQuotaTable(2)];
   const open = async (index: number) => {
-    const data = await DataDirectory.open(new SimulatedDisk({ clock, random: new SeededRandom(1) }));
+    const data = await DataDirectory.open(
+      new SimulatedDisk({ clock, random: new SeededRandom(1) }),
+    );
     const limits = { acceptBytesMax: 8 * mib, entryBytesMax: mib };
     const engine = new LocalEngine({ clock, data, limits, quotaShare: { table, index } });
     await engine.start();

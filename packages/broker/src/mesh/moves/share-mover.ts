@@ -87,6 +87,7 @@ export class ShareMover {
       void this.#run(() => this.#wills.send());
       return;
     }
+    if (hasTurn && next.shares.length === 0 && settings.mustStay()) return;
     if (hasTurn && context.clock.monotonicMs() >= this.#notBeforeMs)
       void this.#run(() => this.#step(map, next));
   }

@@ -52,6 +52,7 @@ export function meshSettings(options: MeshOptions, strictOrder: boolean): MeshSe
     onWarning,
     onLinkWarning: options.onLinkWarning ?? onWarning,
     notifies,
+    mustStay: options.mustStay ?? (() => false),
     strictOrder,
     ...numbers,
     dial: home => options.dial(home),

@@ -30,7 +30,13 @@ export class PeerTable {
   readonly records: HomeRecords;
   /** Fires when the map, a link, a lease or the room in a queue changes. */
   readonly changed: Signal = new Signal();
-  readonly routing: Routing = { addressed: [], isLocalOnly: false, timeUs: 0, giver: undefined };
+  readonly routing: Routing = {
+    addressed: [],
+    isLocalOnly: false,
+    timeUs: 0,
+    giver: undefined,
+    parts: undefined,
+  };
   readonly peers: Map<string, Peer> = new Map();
   /** The groups that peers have announced while this home had no lease from them. */
   readonly lateGroups: Set<string> = new Set();

@@ -21,6 +21,8 @@ export interface Routing {
   timeUs: number;
   /** The client identifier of the member from whose backlog the message moves. */
   giver: string | undefined;
+  /** The readers whose part on this home has taken the message. */
+  parts: string[] | undefined;
 }
 
 export class PeerCounters {
@@ -135,21 +137,44 @@ export class Peer implements Receiver {
     const ifRoom = (this.#keeps && this.#ifRoom) || undefined;
     const { publisher } = message;
     const will = message.isWill || undefined;
-    const hasOrder = timeUs !== undefined || will;
+    const { giver } = this.routing;
+    const parts = plain ? this.routing.parts : undefined;
+    const needsEnvelope = timeUs !== undefined || will || parts !== undefined;
     if (message.qos > 0) {
       const atMs = this.#context.durability?.acceptor.arrivalMs || undefined;
       const isSimple = groups === undefined && !message.retain && !will && !atMs;
       let envelope: Envelope | null = null;
       if (!isSimple || this.#wantsOrigin)
-        envelope = { plain, groups, keep, ifRoom, hops, publisher, will, atMs, timeUs, goneUs };
-      else if (hasOrder) envelope = { plain, timeUs };
-      if (this.routing.giver !== undefined) envelope = { ...envelope, giver: this.routing.giver };
+        envelope = {
+          plain,
+          groups,
+          keep,
+          ifRoom,
+          hops,
+          publisher,
+          will,
+          atMs,
+          timeUs,
+          goneUs,
+          giver,
+          parts,
+        };
+      else if (needsEnvelope) envelope = { plain, timeUs, parts };
       this.enqueue(message, envelope, this.#isStored);
     } else {
       // Subscribers get QoS 0 in order, so only the copy to be retained waits for the disk.
       const ageMs = message.expiresAtMs === 0 ? 0 : message.ageMs(this.#context.clock.steadyMs());
-      if (groups !== undefined || (plain && hasOrder) || this.#wantsOrigin)
-        this.#sendOnce(message, ageMs, { plain, groups, hops, publisher, will, timeUs, goneUs });
+      if (groups !== undefined || (plain && needsEnvelope) || this.#wantsOrigin)
+        this.#sendOnce(message, ageMs, {
+          plain,
+          groups,
+          hops,
+          publisher,
+          will,
+          timeUs,
+          goneUs,
+          parts,
+        });
       // A direct frame has no field for the age.
       else if (plain && ageMs > 0) this.#sendOnce(message, ageMs, null);
       else if (plain) this.#linkFor(1)?.sendDirect(message);

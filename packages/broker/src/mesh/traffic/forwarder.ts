@@ -12,6 +12,7 @@ import { Session } from '../../session/session.ts';
 import { commitLater } from '../peers/mesh-context.ts';
 import { Peer } from '../peers/peer.ts';
 import type { PeerTable } from '../peers/peer-table.ts';
+import { isNeededPart, localParts } from './reader-parts.ts';
 import { fullQueue, RemoteMember } from './remote-interest.ts';
 
 /** After this many hops, a home prefers its own members even if they are offline. */
@@ -36,7 +37,7 @@ export class Forwarder {
     const table = this.#table;
     if (message.qos === 0 && !message.retain) return 'go';
     if (table.isPaused && this.isHeld(message)) return 'wait';
-    if (message.qos > 0 && route.subscriptions.some(isFullQueue)) return 'refuse';
+    if (message.qos > 0 && hasFullQueue(route)) return 'refuse';
     const isDiskFull = table.context.durability?.isFull === true;
     if ((!table.hasFullQueue && !isDiskFull) || staysHere(route.topic)) return 'go';
     if (isDiskFull && table.unknown.length > 0) return 'refuse';
@@ -46,21 +47,24 @@ export class Forwarder {
   }
 
   /** The peers whose queues may get a message. */
-  #receiversOf({ qos, retain }: Message, { topic, subscriptions, groups }: Route): Peer[] {
+  #receiversOf({ qos, retain }: Message, route: Route): Peer[] {
+    const { topic, subscriptions, groups } = route;
     const { unknown, undecided } = this.#table;
     if (isBridgeState(topic)) return [...this.#table.peers.values()];
     const found: (Receiver | null | undefined)[] = retain ? [this.#table.retainingPeer(topic)] : [];
     if (qos > 0) {
       if (unknown.length > 0) found.push(undecided, ...unknown);
       for (const { receiver } of subscriptions.concat(groups.flatMap(({ members }) => members))) {
-        found.push(receiver instanceof RemoteMember ? receiver.peer : receiver);
+        const hasPeer = receiver instanceof RemoteMember || isNeededPart(receiver, route);
+        found.push(hasPeer ? receiver.peer : receiver);
       }
     }
     return found.filter(receiver => receiver instanceof Peer);
   }
 
   /** Sends a message that the router has delivered. @returns whether an unknown peer may want it */
-  forward(message: Message, { topic, groups }: Route, ifRoom: boolean): boolean {
+  forward(message: Message, route: Route, ifRoom: boolean): boolean {
+    const { topic, groups } = route;
     const table = this.#table;
     if (message.retain) table.retainingPeer(topic)?.addressRetained(ifRoom);
     const isForAll = isBridgeState(topic);
@@ -86,8 +90,18 @@ export class Forwarder {
     routing.timeUs = needsTime ? time.nextUs() : 0;
     const goneAtMs = message.isWill ? context.durability?.heldWills.routedGoneAtMs : null;
     const goneUs = typeof goneAtMs === 'number' ? time.fromMonotonic(goneAtMs) : undefined;
+    if (context.router.partCount > 0) this.#addressParts(route);
     this.dispatch(message, 0, routing.timeUs || undefined, goneUs);
+    routing.parts = undefined;
     return isGuess || (isForAll && table.peers.size > 0);
+  }
+
+  /** Call this last, because every addressed peer must learn which parts have the message already. */
+  #addressParts(route: Route): void {
+    const { routing } = this.#table;
+    for (const { receiver } of route.subscriptions)
+      if (isNeededPart(receiver, route)) receiver.peer.addressPlain(true);
+    if (routing.addressed.length > 0) routing.parts = localParts(route);
   }
 
   /** Gives a home that has just joined the retained states of the bridges. */
@@ -188,8 +202,10 @@ export class Forwarder {
   }
 }
 
-function isFullQueue({ receiver }: { readonly receiver: Receiver }): boolean {
-  return receiver === fullQueue;
+function hasFullQueue(route: Route): boolean {
+  for (const { receiver } of route.subscriptions)
+    if (receiver === fullQueue || (isNeededPart(receiver, route) && receiver.isFull)) return true;
+  return false;
 }
 
 function staysHere(topic: string): boolean {

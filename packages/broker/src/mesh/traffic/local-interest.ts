@@ -41,6 +41,7 @@ export class LocalInterest {
   /** Counts the announcements that a SUBACK has to wait for. */
   additions = 0;
   readonly #table: PeerTable;
+  /** By the result of {@link keyOf}. */
   readonly #filters = new Map<string, FilterState>();
   readonly #changedFilters = new Set<string>();
   /** By filter: the subscriptions whose clients are told who published each message. */
@@ -49,7 +50,7 @@ export class LocalInterest {
   readonly #byNumber = new Map<number, Member>();
   readonly #changedMembers = new Set<Member>();
   /** The size of the message that did not fit, by subscription and by retained account. */
-  readonly #full = new Map<Subscription, number>();
+  readonly #full = new Map<Subscription, { readonly key: string; readonly size: number }>();
   readonly #fullAccounts = new Map<number, number>();
   #lastNumber = 0;
   #isScheduled = false;
@@ -62,7 +63,7 @@ export class LocalInterest {
 
   /** Notes that a subscription has entered (1) or left (-1) the router. */
   count(subscription: Subscription, change: 1 | -1): void {
-    if (subscription.receiver.isRemote) return;
+    if (subscription.receiver.isRemote || subscription.receiver.part === 'other') return;
     const { filter, share } = splitFilter(subscription.filter);
     if (isHomesOwn(filter)) return;
     this.#schedule();
@@ -71,13 +72,14 @@ export class LocalInterest {
       return;
     }
     this.#countOrigin(subscription, change);
-    if (!this.#hasLinked && this.#isStored(subscription) && !this.#filters.has(filter)) {
+    const key = keyOf(subscription);
+    if (!this.#hasLinked && this.#isStored(subscription) && !this.#filters.has(key)) {
       // The first link gets all filters anyway, so a recovery need not list them as changes.
-      this.#filters.set(filter, singleState);
+      this.#filters.set(key, singleState);
       this.additions += 1;
       return;
     }
-    const state = this.#change(filter);
+    const state = this.#change(key);
     state.subscriptions += change;
     if (this.#isStored(subscription)) state.stored += change;
   }
@@ -104,8 +106,9 @@ export class LocalInterest {
   reportFull(merged: Subscription, size: number): void {
     for (const subscription of merged.parts ?? [merged]) {
       if (subscription.qos === 0 || this.#full.has(subscription)) continue;
-      this.#full.set(subscription, size);
-      this.#change(subscription.filter).full += 1;
+      const key = keyOf(subscription);
+      this.#full.set(subscription, { key, size });
+      this.#change(key).full += 1;
       this.#schedule();
     }
   }
@@ -122,7 +125,7 @@ export class LocalInterest {
   sendAll(link: FrameStream): void {
     this.#hasLinked = true;
     this.flush();
-    const filters = this.#filters.entries().map(([filter, { told }]): FilterRow => [filter, told]);
+    const filters = this.#filters.entries().map(([key, { told }]) => filterRow(key, told));
     const members = this.#members.entries().map(([member, state]) => wholeRow(member, state));
     inFrames(filters, rows => link.send(Kind.filters, rows));
     inFrames(members, rows => link.send(Kind.members, rows));
@@ -148,7 +151,7 @@ export class LocalInterest {
       else if (subscriptions === 1 && stored === 1 && full === 0)
         this.#filters.set(filter, singleState);
       if ((state.told & ~told) !== 0) this.additions += 1;
-      if (state.told !== told) yield [filter, state.told];
+      if (state.told !== told) yield filterRow(filter, state.told);
     }
     this.#changedFilters.clear();
   }
@@ -201,10 +204,10 @@ export class LocalInterest {
 
   #reportRoom(): void {
     const { queueGate, retained } = this.#table.context;
-    for (const [subscription, size] of this.#full) {
+    for (const [subscription, { key, size }] of this.#full) {
       if (subscription.position >= 0 && queueGate.isRefusing(subscription.receiver, size)) continue;
       this.#full.delete(subscription);
-      this.#change(subscription.filter).full -= 1;
+      this.#change(key).full -= 1;
       this.#schedule();
     }
     const accounts = this.#fullAccounts;
@@ -247,6 +250,16 @@ export class LocalInterest {
     if (!this.#isScheduled) this.#table.context.flusher.add(this);
     this.#isScheduled = true;
   }
+}
+
+/** A subscription's filter. For the first part of a reader, a NUL and the reader's name follow. */
+function keyOf({ filter, receiver }: Subscription): string {
+  return receiver.part === undefined ? filter : `${filter}\0${receiver.readerName}`;
+}
+
+function filterRow(key: string, flags: number): FilterRow {
+  const end = key.indexOf('\0');
+  return end < 0 ? [key, flags] : [key.slice(0, end), flags, key.slice(end + 1)];
 }
 
 function wholeRow(

@@ -29,6 +29,7 @@ import {
 } from '../wire/frames.ts';
 import type { Forwarder } from './forwarder.ts';
 import type { LocalInterest } from './local-interest.ts';
+import { isOtherPartsMessage } from './reader-parts.ts';
 
 export interface ArrivalHandlers {
   /** A message has become the retained message of this topic. */
@@ -236,7 +237,7 @@ export class PeerDelivery {
     durability?.acceptor.begin(message);
     // An expiry of 0 reaches connected subscribers on one broker, so a short hop does not count.
     if (ageMs < 1000 || !message.isExpiredInQueue(clock.steadyMs())) {
-      if (envelope.plain) this.#offerPlain(message, route);
+      if (envelope.plain) this.#offerPlain(message, route, envelope);
       if (envelope !== plainOnly) this.#offerGroups(message, route, envelope);
     } else if (envelope.except === undefined) metrics.messagesDroppedExpired += 1;
     if (isKept) this.#keep(message);
@@ -268,12 +269,12 @@ export class PeerDelivery {
   }
 
   /** No Local needs no check: a publisher's session is on the home that it publishes to. */
-  #offerPlain(message: Message, { subscriptions }: Route): void {
+  #offerPlain(message: Message, { subscriptions }: Route, { parts }: Envelope): void {
     const { queueGate } = this.#context;
     queueGate.isForced = true;
     for (const subscription of subscriptions) {
       const { receiver, qos } = subscription;
-      if (receiver.isRemote) continue;
+      if (receiver.isRemote || isOtherPartsMessage(receiver, parts)) continue;
       receiver.offer(message, subscription);
       if (message.qos > 0 && qos > 0 && queueGate.isRefusing(receiver, message.size)) {
         receiver.reportFullQueue?.();

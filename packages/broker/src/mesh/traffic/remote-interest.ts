@@ -10,6 +10,7 @@ import type { Peer } from '../peers/peer.ts';
 import { type FilterRow, Flag, type MemberRow } from '../wire/announcements.ts';
 import { demand, isCount } from '../wire/frames.ts';
 import type { HashedFilters } from './hashed-filters.ts';
+import { RemotePart } from './reader-parts.ts';
 
 /** A peer's first filters go into the router's tree, which matches faster but takes 460 B each. */
 const treeFiltersMax = 256;
@@ -122,10 +123,16 @@ export class RemoteInterest {
     return this.#filters.size + this.#hashed.countOf(this.#peer) + this.#members.size;
   }
 
-  setFilter([filter, flags]: FilterRow): void {
+  setFilter([filter, flags, readerName]: FilterRow): void {
     demand(typeof filter === 'string' && parseTopicFilter(filter)?.share === null, 'filter');
     const qos = flags & Flag.stored ? 1 : 0;
     const isPresent = (flags & Flag.present) !== 0;
+    if (readerName !== undefined) {
+      const part = new RemotePart(this.#peer, readerName, (flags & Flag.full) !== 0);
+      const wanted = isPresent ? subscriptionOf(part, filter, 1) : null;
+      this.#put(this.#filters, `${filter}\0${readerName}`, wanted);
+      return;
+    }
     const wantsOrigin = (flags & Flag.origin) !== 0;
     const wasHashed = this.#hashed.remove(this.#peer, filter);
     const isHashed =

@@ -19,7 +19,8 @@ export const Flag = {
   takesBacklog: 256,
 } as const;
 
-export type FilterRow = [filter: string, flags: number];
+/** The first part of a reader has a row of its own, with the reader's name. */
+export type FilterRow = [filter: string, flags: number, readerName?: string];
 
 /** Filter, client identifier and QoS come only when the member is new or has subscribed again. */
 export type MemberRow = [

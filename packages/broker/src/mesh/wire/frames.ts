@@ -63,6 +63,8 @@ export interface ForwardedMessage {
 export interface Envelope {
   /** Deliver it to the subscriptions that are not shared. */
   plain?: boolean;
+  /** Skip the readers with these names, because their parts on the sender have it. */
+  parts?: string[] | undefined;
   /** Keep it as its topic's retained message, on this account. */
   keep?: number;
   /** Without memory to keep it, remove the topic's older message instead. */
@@ -137,6 +139,7 @@ export function readEnvelope(text: string): Envelope {
     Array.isArray(except) && groups.every(([filter]) => typeof filter === 'string'),
     'list of groups',
   );
+  demand(envelope.parts === undefined || Array.isArray(envelope.parts), 'list of readers');
   demand(Number.isFinite(envelope.timeUs ?? 0) && Number.isFinite(envelope.goneUs ?? 0), 'time');
   return envelope;
 }

@@ -100,6 +100,7 @@ const replacesStep: Readonly<Record<Exclude<AlarmCode, ClusterProblemCode>, bool
   'flow-dead-letters': true,
   'flow-dead-letters-lost': true,
   'flow-target-lost': false,
+  'flow-holds-home': false,
 };
 
 /** Problems of a cluster, and alarms without a known code, always show their next step. */

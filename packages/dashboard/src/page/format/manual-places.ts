@@ -41,6 +41,7 @@ export const codeSections: Readonly<Partial<Record<AlarmCode, string>>> = {
   'flow-dead-letters-lost': 'reference/flows.md#disk-space',
   'flow-dropping': 'reference/flows.md#disk-space',
   'flow-gone': 'guides/running-flows.md#change-or-remove-a-flow',
+  'flow-holds-home': 'guides/running-flows.md#run-a-flow-on-every-home',
   'flow-target-lost': 'reference/remotes.md#all-remotes',
   'memory-heap-small': 'operate/capacity.md#nodes-heap',
   'queue-almost-full': 'reference/streams.md#bounds',

@@ -83,6 +83,7 @@ const options = withKeys(flowKeys, [
   { key: 'retain', label: 'Retain', placeholder: 'As it came' },
   { key: 'sendRetained', label: 'Send the retained messages that the remote lacks' },
   { key: 'mapResponseTopic', label: 'Change the prefix of response topics too' },
+  { key: 'everyHome', label: 'Run on every home, to carry more' },
   {
     key: 'bytesMax',
     label: 'Backlog in bytes, at most',

@@ -49,6 +49,7 @@ export function FlowPage() {
         <div class="beside" key={name}>
           <div>
             <Facts facts={factsOf(flow)} />
+            {flow.advice && <p>This flow could be faster, but {flow.advice}.</p>}
             <LastError flow={flow} />
             <Stuck flow={flow} reload={reload} />
             <Charts samples={flow.samples} />
@@ -72,6 +73,8 @@ function factsOf(flow: Flow): Fact[] {
     ...(flow.skippedRows === undefined ? [] : [['Rows skipped', count(flow.skippedRows)] as const]),
     ['Dropped', count(flow.counts.dropped)],
     ['Loops stopped', count(flow.counts.loop)],
+    ...(flow.homes ? [['Runs on', counted(flow.homes.length, 'home')] as const] : []),
+    ...(flow.missingHomes ? [['Silent homes', flow.missingHomes.join(', ')] as const] : []),
     ...(flow.sparkplug ? [['Gaps in seq', count(flow.sparkplug.gaps)] as const] : []),
   ];
 }
