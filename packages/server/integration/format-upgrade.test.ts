@@ -7,11 +7,16 @@ import { inflateSync } from 'node:zlib';
 import { Gate } from '@godwit/auth';
 import { UserStore } from '@godwit/auth/internal';
 import { Broker, type BrokerOptions } from '@godwit/broker';
-import { firstShareMap, memoryShareStore, setHomes, settingsFormat } from '@godwit/broker/internal';
+import {
+  firstShareMap,
+  formatOfSetting,
+  memoryShareStore,
+  setHomes,
+  settingsFormat,
+} from '@godwit/broker/internal';
 import { systemClock } from '@godwit/runtime';
 import { DataDirectory, LocalEngine, NodeDisk, openEngine } from '@godwit/storage-local';
 import { Fixture } from '@godwit/testkit/fixture';
-import { preparePartsOf } from '../../flows/src/homes/part-calls.ts';
 import { withEngine } from '../src/data/data-folder.ts';
 import { exportStore, importStore, inspectStore } from '../src/data/store.ts';
 
@@ -174,8 +179,7 @@ test('older data gets format 8 with a flow on every home, and keeps all else', a
   const before = await linesOf(folder);
   await withEngine(folder, async engine => {
     await engine.start();
-    const flows = [{ name: 'all', from: 'a/#', to: 'r:rows', everyHome: true }];
-    equal(await preparePartsOf({ flows }, engine), null);
+    await engine.useFormat(formatOfSetting('flows/all', { everyHome: true }));
   });
   equal((await inspectStore(folder, 0)).format, 8);
   deepEqual(await linesOf(folder), before);

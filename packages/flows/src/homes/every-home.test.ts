@@ -84,13 +84,13 @@ test('a pause reaches a home that was absent, even while the first home is down'
   await world.clock.advance(3000);
   deepEqual([world.status.state, world.status.missingHomes], ['paused', [2]]);
   await rejects(world.run(world.flows.skip('f')), /home 2 has not confirmed/);
-  await world.clock.advance(1000);
+  await world.publish('b');
   world.crash(0);
   await world.start(2);
-  await world.publish('b');
+  await world.publish('c');
   await world.start(0);
   deepEqual(world.written, []);
-  deepEqual(await delivered(world), ['b1', 'b2']);
+  deepEqual(await delivered(world), ['b0', 'b1', 'c1', 'c2']);
 });
 
 test('the parts go on while the first home is down', async () => {

@@ -1,7 +1,7 @@
 /**
  * Gives a home's parts of flows to the first home, while both run in one thread and no flow runs.
- * Each step is durable on the first home before the other home forgets it, so a crash can repeat the
- * last step but loses nothing.
+ * Each step is durable on the first home before the other home forgets it, so a crash can repeat
+ * messages but loses none.
  */
 import type { Broker, Reader } from '@godwit/broker';
 import { systemRandom } from '@godwit/runtime';

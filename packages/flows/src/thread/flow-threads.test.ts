@@ -3,6 +3,7 @@ import { test } from 'node:test';
 import { type MessagePort, Worker } from 'node:worker_threads';
 import { VirtualClock } from '@godwit/testkit';
 import type { FlowJob, FlowPort } from '../run/flow-port.ts';
+import { FlowThread } from './flow-thread.ts';
 import { FlowThreads } from './flow-threads.ts';
 
 test('flows go to the thread with the fewest runs, but all bridges to the same', async t => {
@@ -13,7 +14,11 @@ test('flows go to the thread with the fewest runs, but all bridges to the same',
   );
   const threads = new FlowThreads(new VirtualClock(), 3);
   const runs = ['file:///a', 'mqtt://one', 'file:///b', 'mqtts://two', 'file:///c'].map(url =>
-    threads.run({ source: null, target: { url } } as FlowJob, {} as FlowPort, AbortSignal.abort()),
+    threads.run(
+      { flow: { name: url }, source: null, target: { url } } as FlowJob,
+      {} as FlowPort,
+      AbortSignal.abort(),
+    ),
   );
   await Promise.all([...runs, threads.close()]);
   const workers = mock.calls.map(call => call.this);
@@ -21,4 +26,22 @@ test('flows go to the thread with the fewest runs, but all bridges to the same',
     workers.map(worker => workers.indexOf(worker)),
     [0, 1, 2, 1, 0],
   );
+});
+
+test('a thread is saturated after three busy seconds in a row', async t => {
+  t.mock.method(Worker.prototype, 'postMessage', (_: unknown, [channel]: MessagePort[]) =>
+    channel.close(),
+  );
+  const loads = [1, 1, 0.5, 1, 0.9, 1];
+  t.mock.method(FlowThread.prototype, 'sampleLoad', () => loads.shift());
+  const threads = new FlowThreads(new VirtualClock(), 1);
+  const runs = ['a', 'b'].map(name =>
+    threads.run({ flow: { name } } as FlowJob, {} as FlowPort, AbortSignal.abort()),
+  );
+  const seen = Array.from({ length: loads.length }, () => {
+    threads.sample();
+    return threads.flowsOnSaturatedThread('a');
+  });
+  await Promise.all([...runs, threads.close()]);
+  deepEqual([seen, threads.flowsOnSaturatedThread('a')], [[0, 0, 0, 0, 0, 2], 0]);
 });

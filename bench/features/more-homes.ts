@@ -1,0 +1,122 @@
+/**
+ * The rate at which a group and a flow saturate one broker, threads and clusters. Every machine gets the
+ * same small CPU quota, its log server included, so six machines fit on two cores. It needs root on Linux.
+ *
+ *     npm run bench -- more-homes [MACHINES | THREADSt]…      by default: 1 8t 3 6
+ */
+import { existsSync, mkdirSync, rmdirSync, writeFileSync } from 'node:fs';
+import { createServer } from 'node:http';
+import { text } from 'node:stream/consumers';
+import { systemClock as clock, sleep } from '@godwit/runtime';
+import { Fleet } from '../../test/system/cluster/fleet.ts';
+import { runIsolated } from '../../test/system/cluster/isolated.ts';
+import type { Machine } from '../../test/system/cluster/machine.ts';
+import { firstMachine, plainCluster } from '../../test/system/cluster/plain-cluster.ts';
+import { Site, until } from '../../test/system/cluster/site.ts';
+import { threadsOf } from '../../test/system/cluster/thread-work.ts';
+import { FullLoad } from '../support/fleet/full-load.ts';
+import { installedCommand } from '../support/installed.ts';
+import { median, shortNumber } from '../support/report.ts';
+
+const [quotaUs, periodUs] = [20_000, 100_000];
+const [rounds, roundMs] = [3, 4000];
+/** Each thread compiles its own code, which must not count against the quota. */
+const warmUpMessagesPerHome = 40_000;
+const isVersion1 = existsSync('/sys/fs/cgroup/cpu/cpu.cfs_quota_us');
+const toml = `remotes.target.url = "http://192.0.2.254:8080"
+[[flows]]
+name = "rows"
+from = "flow/#"
+to = "target:/"
+batch = "lines"
+payload = '{"time": time, "device": topic.split("/")[1], "temp": payload.temp}'
+everyHome = true`;
+
+function cgroupOf(run: string, machine: number): string {
+  return `/sys/fs/cgroup/${isVersion1 ? 'cpu/' : ''}godwit-bench-${run}-${machine}`;
+}
+
+function limit({ node }: Machine, serverPids: readonly number[], cgroup: string): void {
+  if (isVersion1) writeFileSync(`${cgroup}/cpu.cfs_quota_us`, `${quotaUs}`);
+  else writeFileSync(`${cgroup}/cpu.max`, `${quotaUs} ${periodUs}`);
+  for (const pid of [node.pid, ...serverPids]) writeFileSync(`${cgroup}/cgroup.procs`, `${pid}`);
+}
+
+/** @returns the messages a second, and the busiest thread's microseconds for each */
+async function measure({ members }: Fleet, load: FullLoad): Promise<[number, number]> {
+  const read = () => new Map(members.flatMap(machine => [...threadsOf(machine)]));
+  const [before, { delivered }, startMs] = [read(), load, clock.monotonicMs()];
+  await sleep(clock, roundMs);
+  const usedMs = Array.from(read(), ([id, { cpuMs }]) => cpuMs - (before.get(id)?.cpuMs ?? 0));
+  const count = load.delivered - delivered;
+  return [(1000 * count) / (clock.monotonicMs() - startMs), (1000 * Math.max(...usedMs)) / count];
+}
+
+async function start(fleet: Fleet, size: string): Promise<void> {
+  if (Number(size) > 1) {
+    process.env.GODWIT__CLUSTER__REBALANCE_SECONDS = '3';
+    await plainCluster(fleet, Number(size), toml);
+    await until('each machine has a home', async () => {
+      const { homes = [] } = await fleet.healthy();
+      return new Set(homes.map(({ node }) => node)).size === Number(size);
+    });
+  } else {
+    const machine = await firstMachine(
+      fleet,
+      `threads.homes = ${Number.parseInt(size, 10)}\n${toml}`,
+    );
+    await fleet.enrol(machine, ['serve', '-c', 'godwit.toml'], /listening/);
+  }
+}
+
+async function saturate(site: Site, size: string, run: string): Promise<void> {
+  const [fleet, load] = [new Fleet(site), new FullLoad()];
+  createServer({ keepAliveTimeout: 0 }, (request, response) => {
+    void text(request).then(
+      body => {
+        load.countDelivered(body.trim().split('\n').length);
+        response.end();
+      },
+      () => {},
+    );
+  }).listen(8080, '192.0.2.254');
+  await start(fleet, size);
+  await load.connect(fleet.members.map(({ host }) => host));
+  for (const prefix of ['flow', 'group'] as const) {
+    const end = load.delivered + warmUpMessagesPerHome * (2 + Number.parseInt(size, 10));
+    load.sendTo(prefix);
+    await until('the code is compiled', () => load.delivered > end);
+  }
+  for (const [at, machine] of fleet.members.entries())
+    limit(machine, Number(size) > 1 ? [machine.serverPid] : [], cgroupOf(run, at));
+  for (const prefix of ['group', 'flow'] as const) {
+    load.sendTo(prefix);
+    const results: number[][] = [];
+    for (let round = 0; round <= rounds; round += 1) results.push(await measure(fleet, load));
+    const [rate, us] = [0, 1].map(at => {
+      const all = results.slice(1).map(result => result[at]);
+      return `${shortNumber(median(all))} (${all.map(one => shortNumber(one)).join(', ')})`;
+    });
+    console.log(`${size} ${prefix}: ${rate} messages a second; busiest thread ${us} µs each`);
+    load.sendTo(null);
+    await until('every message has arrived', () => load.delivered >= load.sent);
+  }
+}
+
+const args = process.argv.slice(2);
+if (args[0] === '--isolated') {
+  const site = await Site.create();
+  await saturate(site, args[1], args[2]).finally(() => site.close());
+  process.exit();
+}
+process.env.TEST_COMMAND = await installedCommand();
+for (const size of args.length > 0 ? args : ['1', '8t', '3', '6']) {
+  const run = `${process.pid}`;
+  const cgroups = Array.from({ length: Number(size) || 1 }, (_, at) => cgroupOf(run, at));
+  for (const cgroup of cgroups) mkdirSync(cgroup);
+  const code = await runIsolated(import.meta.filename, ['--isolated', size, run], line =>
+    process.stdout.write(line),
+  );
+  for (const cgroup of cgroups) rmdirSync(cgroup);
+  if (code !== 0) process.exitCode = 1;
+}
