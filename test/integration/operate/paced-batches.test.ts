@@ -170,6 +170,10 @@ const habits: Record<string, (fleet: Fleet) => Send | Promise<Send>> = {
     const random = new SeededRandom(3);
     return () => fleet.reading(fleet.device(random.int(0, 19)));
   },
+  async 'gateways that take turns after a burst'(fleet) {
+    for (let at = 0; at < 20; at += 1) await fleet.run(burst(fleet, fleet.device(at), 4));
+    return number => fleet.reading(fleet.device(number % 20));
+  },
   'retained states': fleet => number => fleet.device(number).send(state),
   'readings and states': fleet => number =>
     number % 4 > 0 ? fleet.reading(fleet.device(number)) : fleet.device(number).send(state),
@@ -328,6 +332,65 @@ for (const [name, [prepare, hasCrowd]] of Object.entries(hiddenLoops)) {
       counts.push((await round())[0]);
     }
     assert.ok(counts[0] > 15 && counts[1] >= 0.95 * counts[0], counts.join(' against '));
+  });
+}
+
+/** A publisher that sends one burst, and from then on waits for each `window` messages. */
+async function afterBurst(fleet: Fleet, window: number, awayMs: number): Promise<Step[]> {
+  const [client, random] = [await fleet.connect('one'), new SeededRandom(4)];
+  await fleet.run(burst(fleet, client, 10));
+  return [() => burst(fleet, client, window).then(() => fleet.sleep(awayMs + random.int(0, 3)))];
+}
+
+/** Chains of requests to responders that get `noise` unrelated messages with each request. */
+async function noisyChains(
+  fleet: Fleet,
+  { askers = 1, responders = 1, noise = 2 },
+): Promise<Step[]> {
+  const [sender, random] = [await fleet.connect('sender'), new SeededRandom(4)];
+  const askeds: RawClient[] = [];
+  for (let at = 0; at < responders; at += 1)
+    askeds.push(await fleet.connect(`a${at}`, `ask/${at}`));
+  const steps: Step[] = [];
+  for (let id = 0; id < askers; id += 1) {
+    const asker = await fleet.connect(`asker${id}`, `answers/${id}`);
+    let turn = 0;
+    steps.push(async () => {
+      const at = turn++ % responders;
+      for (let left = noise; left > 0; left -= 1)
+        sender.send(message(`ask/${at}`, { qos: 0, packetId: 0 }));
+      await published(asker, `ask/${at}`);
+      await fleet.sleep(random.int(3, 6));
+      fleet.reading(askeds[at], `answers/${id}`);
+      await received(asker);
+    });
+  }
+  return steps;
+}
+
+/** Waiting clients that need some milliseconds to react. The steps of a row run side by side. */
+const distantLoops: Record<string, (fleet: Fleet) => Promise<Step[]>> = {
+  'a publisher that awaits each PUBACK after a burst': fleet => afterBurst(fleet, 1, 3),
+  'a publisher with a smaller window after a burst': fleet => afterBurst(fleet, 3, 5),
+  'a chain of responders that get other messages': fleet => noisyChains(fleet, { responders: 30 }),
+  'a chain of responders that get many other messages': fleet =>
+    noisyChains(fleet, { responders: 30, noise: 40 }),
+  'a shared responder that gets other messages': fleet => noisyChains(fleet, { askers: 3 }),
+};
+
+for (const [name, prepare] of Object.entries(distantLoops)) {
+  test(`${name} has its rate beside a crowd, across a network`, async () => {
+    const counts: number[] = [];
+    for (const delays of [{ paceMs: 0 }, { paceMs }, { paceMs: 20 }]) {
+      const fleet = await Fleet.start(delays);
+      const steps = await prepare(fleet);
+      const loop = () => Promise.all(steps.map(step => fleet.repeat(step)));
+      const round = () => fleet.run(Promise.all([loop(), fleet.crowd()]));
+      // The broker first has to see that a publisher no longer uses the window of its burst.
+      if (name.includes('burst')) for (let left = 3; left > 0; left -= 1) await round();
+      counts.push((await round())[0].reduce((sum, count) => sum + count));
+    }
+    assert.ok(counts[0] > 15 && Math.min(...counts) >= 0.95 * counts[0], counts.join(' against '));
   });
 }
 

@@ -3,6 +3,9 @@ import { test } from 'node:test';
 import type { QoS } from '@godwit/protocol';
 import { PublishHabit } from './publish-habit.ts';
 
+/** The story of a client that sends a burst, and then reacts to each acknowledgement in 3 ms. */
+const steady = `q1 q1${' ack 3 q1'.repeat(17)}${' ack 3 q1!'.repeat(30)}`;
+
 /**
  * In a story, a number is a pause in milliseconds, `ack` acknowledges all messages, and `get` is a
  * delivery. `q0` to `q2` are messages with that QoS, followed by `!` if they must not wait.
@@ -19,8 +22,15 @@ const stories = {
   'QoS 0 after an acknowledgement': 'q1 ack q0 q0',
   'an answer': '100 get 49 q0! q0',
   'a reading long after a command': 'get 50 q1',
-  'the last of several answers': 'get get get q1 q1 q1! q1',
-  'a backend that gets more than it sends': 'get get q1 get get q1 get q1!',
+  'several answers': 'get get get q1! q1! q1! q1',
+  'an answer long after an unrelated message': 'get 50 get q0! q0',
+  'an answer among many unrelated messages': `${'get 5 '.repeat(50)}q1! q1`,
+  'a responder that sends ahead and answers every third message': `q1 q1${' get get get q0!'.repeat(40)}`,
+  'a backend that sends ahead and gets far more than it sends': `q1 q1 ${'get '.repeat(33)}q1 q1!`,
+  'a steady client that sends ahead again': `${steady} q1 ack 3 q1 ack 3 q1`,
+  'a steady client that rests once': `${steady} ack 900 q1${' ack 3 q1!'.repeat(9)}`,
+  'a steady client that turns irregular': `${steady}${' ack 50 q1'.repeat(5)} ack 3 q1`,
+  'irregular pauses after a burst': `q1 q1${' ack 8 q1 ack 12 q1'.repeat(30)}`,
 };
 
 for (const [name, story] of Object.entries(stories)) {

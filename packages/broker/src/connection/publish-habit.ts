@@ -12,29 +12,37 @@ const reactionMs = 50;
 const promptMs = 2;
 /** A client waits if it has sent only prompt messages for this many round trips. */
 const promptRoundsMin = 4;
+/** A round trip is steady if the client's pause differs from its usual pause by less than this. */
+const jitterMs = 2;
+/** After this many steady round trips of the same size, that size counts as the client's window. */
+const steadyRoundsMin = 16;
+/** The steady round trips that one unsteady round trip cancels. */
+const unsteadyCost = 4;
 /** This many unacknowledged messages of one client are worth a batch of their own. */
 const bulkCount = 16;
+/** A client with more unanswered deliveries than this mostly consumes messages. */
+const unansweredMax = 32;
 
 export class PublishHabit {
   readonly #clock: Pick<Clock, 'monotonicMs'>;
-  /** The most messages of the client that have waited for the disk at the same time. */
-  #window = 1;
-  /** The client's last message has filled its window. */
-  #isFull = false;
-  /** The window was full at the last acknowledgement. A window that fills only once may be chance. */
-  #wasFull = false;
+  /** The messages in flight after the client's last message; 0 once an acknowledgement follows. */
+  #inFlight = 0;
+  /** The most messages that the client has had in flight. */
+  #inFlightMax = 1;
+  /** The messages in flight at which the client stopped in its last round trip. */
+  #stoppedAt = 1;
+  /** The steady round trips since `#stoppedAt` last changed, less the cost of the unsteady ones. */
+  #steadyRounds = 0;
+  /** Moving average of the time from an acknowledgement to the client's next message. */
+  #usualPauseMs = 0;
   /** Monotonic time of the last acknowledgement that had waited for the disk. */
   #acknowledgedMs = Number.NEGATIVE_INFINITY;
-  /** The client has been sent an acknowledgement since its last message. */
-  #isNewRound = false;
   /** The latest round trips in a row in which all messages were prompt. */
   #promptRounds = 0;
-  /** The messages that the client has been sent since it last published. */
-  #newRequests = 0;
-  /** The messages that the client has yet to publish, if it answers each of its latest requests. */
-  #openRequests = 0;
-  /** Monotonic time at which the client was sent the first of its latest requests. */
-  #askedMs = Number.NEGATIVE_INFINITY;
+  /** The recent deliveries that the client may still answer. */
+  #unanswered = 0;
+  /** Monotonic time of the last delivery to the client. */
+  #deliveredMs = Number.NEGATIVE_INFINITY;
 
   /** @param delivered the messages that the client has been sent so far */
   constructor(clock: Pick<Clock, 'monotonicMs'>, delivered: number) {
@@ -44,15 +52,19 @@ export class PublishHabit {
 
   /** Notes messages to the client. Any of them may be a request. */
   noteDeliveries(count: number): void {
-    if (this.#newRequests === 0) this.#askedMs = this.#clock.monotonicMs();
-    this.#newRequests += count;
+    const nowMs = this.#clock.monotonicMs();
+    if (nowMs - this.#deliveredMs >= reactionMs) this.#unanswered = 0;
+    this.#deliveredMs = nowMs;
+    this.#unanswered += count;
   }
 
   /** Notes a PUBACK or PUBREC that has waited for the disk. */
   noteAcknowledgement(): void {
     this.#acknowledgedMs = this.#clock.monotonicMs();
-    this.#isNewRound = true;
-    this.#wasFull = this.#isFull;
+    if (this.#inFlight === 0) return;
+    if (this.#inFlight !== this.#stoppedAt) this.#steadyRounds = 0;
+    this.#stoppedAt = this.#inFlight;
+    this.#inFlight = 0;
   }
 
   /**
@@ -62,30 +74,32 @@ export class PublishHabit {
    */
   notePublish(qos: QoS, unacknowledged: number): boolean {
     const nowMs = this.#clock.monotonicMs();
-    const isAnswer = this.#closesRequests() && nowMs - this.#askedMs < reactionMs;
-    const isBlocked = qos > 0 && this.#blocks(qos, unacknowledged + 1, nowMs);
-    return !isAnswer && !isBlocked;
-  }
+    const inFlight = unacknowledged + 1;
+    const isFull =
+      inFlight === this.#stoppedAt &&
+      (inFlight === this.#inFlightMax || this.#steadyRounds >= steadyRoundsMin);
+    const isAsked = this.#unanswered > 0 && nowMs - this.#deliveredMs < reactionMs;
+    const isAnswer = isAsked && (isFull || this.#unanswered <= unansweredMax);
+    // Dropping an eighth keeps unrelated deliveries from adding up.
+    if (isAsked) this.#unanswered -= Math.max(1, Math.floor(this.#unanswered / 8));
+    if (qos === 0) return !isAnswer;
 
-  /** Counts a message as an answer. @returns whether it answers the last open request */
-  #closesRequests(): boolean {
-    const open = this.#newRequests || this.#openRequests;
-    this.#newRequests = 0;
-    this.#openRequests = Math.max(0, open - 1);
-    return open === 1;
-  }
-
-  /** Counts a message in flight. @returns whether the client now seems to wait for the disk */
-  #blocks(qos: QoS, inFlight: number, nowMs: number): boolean {
     const pauseMs = nowMs - this.#acknowledgedMs;
-    // With QoS 2, a message stays in the client's window after its PUBREC, so `inFlight` is too low.
-    const isFullAgain = (this.#wasFull && inFlight === this.#window) || qos === 2;
-    this.#isFull = inFlight >= this.#window;
-    this.#window = Math.max(this.#window, inFlight);
     if (pauseMs >= promptMs) this.#promptRounds = 0;
-    else if (this.#isNewRound) this.#promptRounds += 1;
-    this.#isNewRound = false;
-    if (isFullAgain && pauseMs < reactionMs) return true;
-    return this.#promptRounds >= promptRoundsMin || inFlight >= bulkCount;
+    else if (this.#inFlight === 0) this.#promptRounds += 1;
+    if (this.#inFlight === 0) this.#notePause(pauseMs);
+    this.#inFlight = inFlight;
+    this.#inFlightMax = Math.max(this.#inFlightMax, inFlight);
+    // With QoS 2, a message stays in the client's window after its PUBREC, so `inFlight` is too low.
+    if (isAnswer || (pauseMs < reactionMs && (isFull || qos === 2))) return false;
+    return this.#promptRounds < promptRoundsMin && inFlight < bulkCount;
+  }
+
+  /** Scores a round trip. A waiting client reacts equally fast whenever it is acknowledged. */
+  #notePause(pauseMs: number): void {
+    const deviationMs = pauseMs - this.#usualPauseMs;
+    const rounds = this.#steadyRounds + (Math.abs(deviationMs) < jitterMs ? 1 : -unsteadyCost);
+    this.#steadyRounds = Math.max(0, Math.min(2 * steadyRoundsMin, rounds));
+    if (pauseMs < reactionMs) this.#usualPauseMs += deviationMs / (this.#steadyRounds + 2);
   }
 }
