@@ -219,3 +219,22 @@ test('a member is sent nothing that is moving, unless a full disk holds up the m
   world.engines.get('a')!.setFull(true);
   deepEqual(await work(slow), numbers(12).slice(2));
 });
+
+test('large messages move in small steps, and leave no entry behind', async t => {
+  const { world, boss, worker, work } = await workshop();
+  const engine = world.engines.get('a')!;
+  const [offer, release] = [
+    t.mock.method(engine.accepts, 'offer'),
+    t.mock.method(engine.accepts, 'release'),
+  ];
+  (await worker('removed', 'a')).stream.destroy();
+  for (const text of numbers(6)) await published(boss, 'jobs', text.padEnd(1_000_000));
+  const added = await worker('added', 'a');
+  engine.isAutomatic = false;
+  await world.clock.advance(2000);
+  equal(world.brokers.get('a')!.metrics.messagesReassigned, 5);
+  engine.isAutomatic = true;
+  engine.sync();
+  equal((await work(added)).length, 6);
+  deepEqual([offer.mock.callCount(), release.mock.callCount()], [12, 12]);
+});

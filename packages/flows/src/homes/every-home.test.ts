@@ -31,6 +31,7 @@ test('each home writes its own messages once, and the operator sees one flow', a
   const { state, waitingMessages, homes, missingHomes } = world.status;
   deepEqual([state, waitingMessages, homes, missingHomes], ['waiting', 6, [0, 1, 2], undefined]);
   deepEqual([world.waiting, codesOf(world)], [[2, 2, 2], ['flow-error']]);
+  equal(world.status.error, 'r: no route');
   equal(world.flows.samples('f').at(-1)!.waitingMessages, 6);
   deepEqual(await delivered(world), onAll('a', 'b'));
   const [id, ...others] = [...world.positions.keys()].sort();
