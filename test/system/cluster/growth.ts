@@ -42,7 +42,12 @@ class Plant {
   }
 
   get backlog(): number {
-    return new Set(this.acknowledged).difference(new Set(this.handled)).size;
+    return this.missingIn(this.handled).length;
+  }
+
+  missingIn(numbers: readonly number[]): number[] {
+    const present = new Set(numbers);
+    return this.acknowledged.filter(n => !present.has(n));
   }
 
   async runDevice(number: number): Promise<void> {
@@ -151,11 +156,7 @@ async function run(site: Site, fleet: Fleet): Promise<void> {
     PostgreSQL: numbers(await table.stored()),
   };
   for (const [name, all] of Object.entries(got)) {
-    deepEqual(
-      [...new Set(plant.acknowledged).difference(new Set(all))],
-      [],
-      `${name} lost readings`,
-    );
+    deepEqual(plant.missingIn(all), [], `${name} lost readings`);
     const sentOnce = all.filter(n => !plant.resent.has(n));
     const repeats = sentOnce.length - new Set(sentOnce).size;
     console.log(`${name}: all ${plant.acknowledged.length} readings, ${repeats} repeated`);

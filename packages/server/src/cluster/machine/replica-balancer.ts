@@ -90,8 +90,12 @@ export class ReplicaBalancer {
     );
   }
 
+  /** The number of homes whose logs need a place. */
   get #homes(): number {
-    const staying = this.#parts.status().homes?.filter(({ isLeaving }) => !isLeaving);
+    const { homes, alarms } = this.#parts.status();
+    // A flow may hold a leaving home for days. Its logs then need three copies on the remaining machines.
+    if (homes && alarms?.some(({ code }) => code === 'flow-holds-home')) return homes.length;
+    const staying = homes?.filter(({ isLeaving }) => !isLeaving);
     return this.#parts.wantedHomes() ?? staying?.length ?? 1;
   }
 
