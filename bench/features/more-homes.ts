@@ -106,7 +106,11 @@ async function saturate(site: Site, size: string, run: string): Promise<void> {
 const args = process.argv.slice(2);
 if (args[0] === '--isolated') {
   const site = await Site.create();
-  await saturate(site, args[1], args[2]).finally(() => site.close());
+  try {
+    await saturate(site, args[1], args[2]);
+  } finally {
+    await site.close();
+  }
   process.exit();
 }
 process.env.TEST_COMMAND = await installedCommand();

@@ -179,7 +179,7 @@ test('older data gets format 8 with a flow on every home, and keeps all else', a
   const before = await linesOf(folder);
   await withEngine(folder, async engine => {
     await engine.start();
-    await engine.useFormat(formatOfSetting('flows/all', { everyHome: true }));
+    await engine.useFormat!(formatOfSetting('flows/all', { everyHome: true }));
   });
   equal((await inspectStore(folder, 0)).format, 8);
   deepEqual(await linesOf(folder), before);

@@ -82,6 +82,17 @@ for (const [home, disk] of [
       deepEqual(await work(await world.lasting(world.keyOn('a', 'removed'))), []);
     });
 
+    test('a worker that unsubscribes before it stops loses its backlog too', async () => {
+      const { world, worker, send, work } = await workshop({}, disk);
+      const removed = await worker('removed', 'a');
+      await send(12);
+      await world.clock.advance(1000);
+      removed.send({ type: PacketType.unsubscribe, packetId: 1, filters: [filter] });
+      await world.clock.advance(4000);
+      removed.stream.destroy();
+      deepEqual(await work(await worker('other', home), 35), numbers(12));
+    });
+
     test('two stuck workers stop passing messages to each other', async () => {
       const { world, worker, send } = await workshop({}, disk);
       await worker('one', 'a');

@@ -36,6 +36,8 @@ export class BacklogMover {
   readonly #context: MoverContext;
   /** The least loaded members of each group, in the present round. */
   readonly #takers = new Map<string, Member[]>();
+  /** The members on this home, and the last ended membership of each session that has messages left. */
+  #members: Member[] = [];
   /** The members on this home that had a backlog at the last tick. */
   #givers: Member[] = [];
   #isMoving = false;
@@ -49,14 +51,15 @@ export class BacklogMover {
   /** Call this once a second. */
   tick(): void {
     const { router, durability } = this.#context;
-    const sessions = new Set<Session>();
-    this.#givers = [];
-    for (const member of router.groups.values().flatMap(({ members }) => members)) {
-      if (!(member.receiver instanceof Session)) continue;
-      sessions.add(member.receiver);
-      if (hasBacklog(member.receiver)) this.#givers.push(member);
-    }
-    for (const session of sessions) {
+    const all = router.groups.values().flatMap(({ members }) => members);
+    const members = all.filter(({ receiver }) => receiver instanceof Session).toArray();
+    // A worker often unsubscribes before it stops. Its backlog must still move.
+    const former = this.#members.filter(
+      one => one.position < 0 && hasMessages(one.receiver as Session),
+    );
+    this.#members = [...members, ...new Map(former.map(one => [one.receiver, one])).values()];
+    this.#givers = this.#members.filter(({ receiver }) => hasBacklog(receiver as Session));
+    for (const session of new Set(this.#members.map(({ receiver }) => receiver as Session))) {
       session.rate ??= new MemberRate();
       session.rate.sample(session.isConnected, session.inflightMessages === 0);
     }
@@ -159,6 +162,11 @@ export class BacklogMover {
 
 function isAbandoned({ isConnected, inflightMessages, rate }: Session): boolean {
   return !isConnected && inflightMessages > 0 && (rate?.offlineSeconds ?? 0) >= abandonedSeconds;
+}
+
+/** An ended session has no rate. */
+function hasMessages({ rate, load }: Session): boolean {
+  return rate !== null && load > 0;
 }
 
 function hasBacklog(session: Session): boolean {

@@ -509,6 +509,7 @@ export class Session extends Deadline implements SharedReceiver, QueueOwner {
     this.#expiry?.cancel();
     this.feeds?.clear();
     this.subscriptions.clear();
+    this.rate = null;
     this.#outbound = null;
     this.#inbound = null;
     return shared;

@@ -8,9 +8,10 @@ export function threadAdvice(
   flowsOnThread: number,
 ): string {
   const cures = flowsOnThread > 1 ? ['raise threads.flows'] : [];
-  if (flow.everyHome) cures.push('add homes with threads.homes or more machines');
+  if (flow.everyHome)
+    cures.push('add homes for its new messages (threads.homes, or more machines)');
   else if (everyHomeFault(flow, all) === null)
-    cures.push('set everyHome = true in the flow and run several homes (threads.homes)');
+    cures.push('set everyHome = true, which gives the flow a thread for each home (threads.homes)');
   else cures.push('divide the flow by topic among several threads (threads.flows)');
   return `its thread is fully busy; ${cures.join(', or ')}`;
 }

@@ -133,7 +133,7 @@ export class Forwarder {
   /**
    * Gives a message from the backlog of `giver` to the member that was chosen for it, or else back
    * to `giver`. Any other member might lack the right to it, or the room.
-   * @returns false if neither has taken it
+   * @returns false if neither has taken it, or `giver` has left the group
    */
   placeMoved(message: Message, filter: string, chosen: Member | undefined, giver: string): boolean {
     const { router, queueGate } = this.#table.context;

@@ -75,7 +75,10 @@ export const line = {
   stallsMin: 5,
   /** A lossy line stalls this many times as often as other links. Each direction has at least one in this many stalls. */
   lossyFactor: 4,
-  /** With this many late pings on its average link, a lossy line breaks connections. We measured 10 with 10 % loss, and 30 with 25 %. */
+  /**
+   * With this many late pings on its average link, a lossy line breaks connections. A line that is late
+   * without stalls is not lossy. We measured 10 with 10 % loss, and 30 with 25 %.
+   */
   breakingPingsMin: 20,
   /** Of a bad link's ends, the one with this many more stalls elsewhere is blamed. One stall may be chance. */
   leadStalls: 2,
