@@ -62,7 +62,8 @@ export class FirstHomeFlows extends Flows {
       if (!isStuck || !this.#mesh.map.leaving.includes(home)) return [];
       return flowAlarm('flow-holds-home', { flow, home, count: waitingMessages + deadLetters });
     });
-    return [...super.alarms(), ...holding];
+    // A cluster places its logs by these alarms, and its reports carry only the start of the list.
+    return [...holding, ...super.alarms()];
   }
 
   override samples(name: string): readonly FlowSample[] {

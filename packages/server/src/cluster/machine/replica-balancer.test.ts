@@ -169,3 +169,15 @@ test('logs move apart when nodes report one zone, and stay apart while those nod
     ['north', 'north', 'c', 'd'],
   );
 });
+
+test('a machine leaves although a flow holds back a home that has its logs there', async () => {
+  const { list, logs, voters, balancer, endMoves } = site('abcd', 2, [{ code: 'flow-holds-home' }]);
+  const [leaving] = logs[2].servers;
+  await list.change(members => retire(members, leaving, () => true));
+  for (let step = 0; step < 5; step += 1) {
+    await balancer.tend();
+    endMoves();
+  }
+  deepEqual([voters.has(leaving), logs[2].servers.toSorted()], [false, [...voters]]);
+  equal(await balancer.progress(), null);
+});
