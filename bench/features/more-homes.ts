@@ -1,8 +1,8 @@
 /**
- * The rate at which a group and a flow saturate one broker, threads and clusters. Every machine gets the
+ * The rate at which a group and a flow saturate one broker and clusters. Every machine gets the
  * same small CPU quota, its log server included, so six machines fit on two cores. It needs root on Linux.
  *
- *     npm run bench -- more-homes [MACHINES | THREADSt]…      by default: 1 8t 3 6
+ *     [CPU_PERCENT=20] npm run bench -- more-homes [MACHINES]…      by default: 1 3 6
  */
 import { existsSync, mkdirSync, rmdirSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:http';
@@ -18,9 +18,9 @@ import { FullLoad } from '../support/fleet/full-load.ts';
 import { installedCommand } from '../support/installed.ts';
 import { median, shortNumber } from '../support/report.ts';
 
-const [quotaUs, periodUs] = [20_000, 100_000];
+const [quotaUs, periodUs] = [1000 * Number(process.env.CPU_PERCENT ?? 20), 100_000];
 const [rounds, roundMs] = [3, 4000];
-/** Each thread compiles its own code, which must not count against the quota. */
+/** Each machine compiles its own code, which must not count against the quota. */
 const warmUpMessagesPerHome = 40_000;
 const isVersion1 = existsSync('/sys/fs/cgroup/cpu/cpu.cfs_quota_us');
 const toml = `remotes.target.url = "http://192.0.2.254:8080"
@@ -54,17 +54,13 @@ async function measure({ members }: Fleet, load: FullLoad): Promise<[number, num
 
 async function start(fleet: Fleet, size: string): Promise<void> {
   if (Number(size) > 1) {
-    process.env.GODWIT__CLUSTER__REBALANCE_SECONDS = '3';
     await plainCluster(fleet, Number(size), toml);
     await until('each machine has a home', async () => {
       const { homes = [] } = await fleet.healthy();
       return new Set(homes.map(({ node }) => node)).size === Number(size);
     });
   } else {
-    const machine = await firstMachine(
-      fleet,
-      `threads.homes = ${Number.parseInt(size, 10)}\n${toml}`,
-    );
+    const machine = await firstMachine(fleet, toml);
     await fleet.enrol(machine, ['serve', '-c', 'godwit.toml'], /listening/);
   }
 }
@@ -83,7 +79,7 @@ async function saturate(site: Site, size: string, run: string): Promise<void> {
   await start(fleet, size);
   await load.connect(fleet.members.map(({ host }) => host));
   for (const prefix of ['flow', 'group'] as const) {
-    const end = load.delivered + warmUpMessagesPerHome * (2 + Number.parseInt(size, 10));
+    const end = load.delivered + warmUpMessagesPerHome * (2 + Number(size));
     load.sendTo(prefix);
     await until('the code is compiled', () => load.delivered > end);
   }
@@ -114,9 +110,9 @@ if (args[0] === '--isolated') {
   process.exit();
 }
 process.env.TEST_COMMAND = await installedCommand();
-for (const size of args.length > 0 ? args : ['1', '8t', '3', '6']) {
+for (const size of args.length > 0 ? args : ['1', '3', '6']) {
   const run = `${process.pid}`;
-  const cgroups = Array.from({ length: Number(size) || 1 }, (_, at) => cgroupOf(run, at));
+  const cgroups = Array.from({ length: Number(size) }, (_, at) => cgroupOf(run, at));
   for (const cgroup of cgroups) mkdirSync(cgroup);
   const code = await runIsolated(import.meta.filename, ['--isolated', size, run], line =>
     process.stdout.write(line),
