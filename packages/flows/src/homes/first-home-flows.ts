@@ -28,7 +28,7 @@ export class FirstHomeFlows extends Flows {
   /** The samples of the flows that have parts, by name. */
   #samples = new Map<string, readonly FlowSample[]>();
   #settings: FlowsInUse = {};
-  /** Why flows cannot have parts yet; null if they can. */
+  /** Why the data format that `everyHome` needs was refused; null if it was not. */
   #formatFault: string | null = null;
 
   static override open(options: FlowsOptions): Promise<Flows> {

@@ -47,7 +47,7 @@ export class FlowThread {
     if (!stop.aborted) throw new Error(`the thread of the flows ended: ${await ended}`);
   };
 
-  /** The part of the time since the last call in which the thread was busy, from 0 to 1. */
+  /** The event loop utilization of the thread since the previous sample, from 0 to 1. */
   sampleLoad(): number {
     if (this.#running === null) return 0;
     const { worker, sampled } = this.#running;
