@@ -9,16 +9,22 @@ import { runInNewContext } from 'node:vm';
 const growthBytesMax = 8 * 1024 * 1024;
 /** A full collection of a larger heap would stall the node's clients, so V8 decides there. */
 const heapBytesMax = 64 * 1024 * 1024;
+/** A busy node's own work makes buffers grow all the time, and a full collection takes about 100 ms. */
+const fullPauseMs = 10_000;
 
 let collect: NodeJS.GCFunction | undefined = globalThis.gc;
 /** The fewest bytes in buffers since the last full collection. */
 let lowestBytes = 0;
+/** The monotonic time of the last full collection. */
+let fullAtMs = Number.NEGATIVE_INFINITY;
 
 /** Collects the young generation, or the whole heap if buffers have piled up in the old one. */
-export function freeBuffers(): void {
+export function freeBuffers(nowMs: number): void {
   collect ??= exposeCollector();
   const { external_memory: bytes, used_heap_size: heapBytes } = getHeapStatistics();
-  if (bytes > lowestBytes + growthBytesMax && heapBytes < heapBytesMax) {
+  const isAffordable = heapBytes < heapBytesMax && nowMs - fullAtMs >= fullPauseMs;
+  if (isAffordable && bytes > lowestBytes + growthBytesMax) {
+    fullAtMs = nowMs;
     lowestBytes = Number.POSITIVE_INFINITY;
     collect?.();
   } else {

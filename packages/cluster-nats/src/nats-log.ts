@@ -154,7 +154,7 @@ export class NatsLog implements ClusterLog {
     // Between two batches, few buffers are alive to survive the collection.
     if (this.#unfreedBytes >= unfreedBytesMax) {
       this.#unfreedBytes = 0;
-      freeBuffers();
+      freeBuffers(this.#clock.monotonicMs());
     }
     return this.#once(async (connection, timeout) => {
       const limits = { batch: 1_000, max_bytes: this.#batchBytes };
