@@ -190,6 +190,18 @@ test('a local worker gets all messages while it keeps up, and QoS 0 goes round',
   deepEqual([(await work(near)).length, (await work(far)).length], [3, 3]);
 });
 
+test('a busy local worker keeps the messages that it was just given', async () => {
+  const { world, worker, send, work } = await workshop();
+  const [near, far] = [await worker('near', 'a'), await worker('far', 'b')];
+  await world.clock.advance(1000);
+  for (const count of [1, 2, 4, 8]) {
+    await send(count);
+    await textsAt(near);
+  }
+  await send(16);
+  deepEqual([await work(far, 1.5), await textsAt(near)], [[], numbers(16)]);
+});
+
 for (const home of ['a', 'b']) {
   for (const syncs of [0, 1, 2, 3]) {
     test(`a crash after ${syncs} syncs of a move to home ${home} loses nothing`, async () => {

@@ -29,6 +29,11 @@ const restMs = 50;
 const takerLoadMax = 2000;
 /** Upper bound on the members of a group that take messages in one round. */
 const takersMax = 32;
+/**
+ * A connected member keeps this many seconds of work. The strategy fills a busy member up to one
+ * second, so a lower bound would keep moving messages that have just been stored.
+ */
+const lagSecondsMax = 2;
 /** After this time offline, a member also loses the messages that it has not acknowledged. */
 const abandonedSeconds = 30;
 
@@ -170,8 +175,9 @@ function hasMessages({ rate, load }: Session): boolean {
 }
 
 function hasBacklog(session: Session): boolean {
-  const { queue, isConnected, keepsUp } = session;
-  return (queue.length > 0 && !(isConnected && keepsUp)) || isAbandoned(session);
+  const { queue, isConnected, load, rate } = session;
+  const lags = !isConnected || load > lagSecondsMax * (rate?.perSecond ?? 0);
+  return (queue.length > 0 && lags) || isAbandoned(session);
 }
 
 /** Whether a message is better off with a member than with `from`, which still has `load` messages. */
