@@ -41,6 +41,8 @@ export class OtherHomeFlows extends Flows {
   /** The decisions and the names with which the settings were last applied. */
   #applied: unknown = null;
   #isFollowing = false;
+  /** Why the last update has failed; null if it has not. The log names a lasting error once. */
+  #lastError: string | null = null;
 
   static override open(options: FlowsOptions): Promise<Flows> {
     return Flows.openAs(options, state => new OtherHomeFlows(options, state));
@@ -105,9 +107,14 @@ export class OtherHomeFlows extends Flows {
     if (this.#isFollowing || this.#settings === null) return;
     this.#isFollowing = true;
     void this.#follow()
-      // The engine itself reports a full or failed disk.
-      .catch(() => {})
-      .then(() => {
+      .then(
+        () => null,
+        (error: Error) => error.message,
+      )
+      .then(error => {
+        if (error !== null && error !== this.#lastError && this.#settings !== null)
+          this.#options.log('warn', 'cannot update the flows of this home', { error });
+        this.#lastError = error;
         this.#isFollowing = false;
       });
   }
