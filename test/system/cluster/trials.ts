@@ -22,6 +22,7 @@ import { setupTrials } from './trials/setup-trials.ts';
 import { sickTrials } from './trials/sick-trials.ts';
 import { streamTrials } from './trials/stream-trials.ts';
 import { threadTrials } from './trials/thread-trials.ts';
+import { upgradeTrials } from './trials/upgrade-trials.ts';
 import { viewTrials } from './trials/view-trials.ts';
 import { zoneTrials } from './trials/zone-trials.ts';
 
@@ -42,6 +43,7 @@ export const trials: Trials = {
   ...zoneTrials,
   ...deviceTrials,
   ...operatorTrials,
+  ...upgradeTrials,
   ...streamTrials,
   ...threadTrials,
   ...sickTrials,
@@ -55,6 +57,7 @@ if (import.meta.main) {
     name.endsWith('0-kills') ||
     name.startsWith('six-machines') ||
     name in operatorTrials ||
+    name in upgradeTrials ||
     name === 'overload-of-all' ||
     deviceCount > 0 ||
     threadCount > 1 ||

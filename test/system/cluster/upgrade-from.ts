@@ -10,6 +10,7 @@ import { existsSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { earlierCheckout } from '../../support/earlier-checkout.ts';
 import { runIsolated } from './isolated.ts';
+import { upgradeTrials } from './trials/upgrade-trials.ts';
 import { trialProgram } from './trials.ts';
 
 const [source, ...names] = process.argv.slice(2);
@@ -17,9 +18,7 @@ if (source === undefined)
   throw new Error('name a git revision, or a checkout after its npm install');
 const isCheckout = existsSync(join(source, 'package.json'));
 process.env.PREVIOUS_CHECKOUT = isCheckout ? resolve(source) : earlierCheckout(source);
-for (const name of names.length > 0
-  ? names
-  : ['rolling-restart', 'machines-upgrade', 'machines-mixed-move']) {
+for (const name of names.length > 0 ? names : ['rolling-restart', ...Object.keys(upgradeTrials)]) {
   const code = await runIsolated(trialProgram, [name], text => process.stdout.write(text));
   console.log(`${code === 0 ? 'passed' : 'FAILED'}: ${name}`);
   if (code !== 0) process.exitCode = 1;

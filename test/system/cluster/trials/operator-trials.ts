@@ -1,21 +1,20 @@
 /** What operators do to machines on a bad day, and whether the printed advice leads out of it. */
 import { deepEqual, doesNotMatch, equal, match } from 'node:assert/strict';
-import { existsSync, readdirSync, readFileSync, rmSync } from 'node:fs';
-import { join } from 'node:path';
+import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { type Fleet, printed } from '../fleet.ts';
-import { launcher, type Machine } from '../machine.ts';
+import type { Machine } from '../machine.ts';
 import { clientOf, until } from '../site.ts';
 import type { Trials } from '../trial.ts';
-import { expectNoLoss, joined, leave, login, type Running, trial } from './machine-trials.ts';
+import { expectNoLoss, joined, login, trial } from './machine-trials.ts';
 
-const serve = ['serve', '-c', 'godwit.toml'];
+export const serve: readonly string[] = ['serve', '-c', 'godwit.toml'];
 
-async function newToken(fleet: Fleet, machine: Machine): Promise<string> {
+export async function newToken(fleet: Fleet, machine: Machine): Promise<string> {
   return /join (\S+)\n/.exec(await fleet.run(machine, ...printed('cluster token')))![1];
 }
 
 /** Waits until the status, asked for without a login, matches. Resolves with its exit code and text. */
-function statusShows(fleet: Fleet, machine: Machine, expected: RegExp): Promise<string> {
+export function statusShows(fleet: Fleet, machine: Machine, expected: RegExp): Promise<string> {
   return until(`the status shows ${expected}`, async () => {
     const text = await fleet.run(machine, ...printed('cluster status'));
     match(text, expected);
@@ -28,56 +27,7 @@ function advisedJoin(refusal: string, token: string): string[] {
   return /"godwit (cluster join [^"]+)"/.exec(refusal)![1].replace('TOKEN', token).split(' ');
 }
 
-/** Restarts a machine with another version, and waits until only the versions differ. */
-async function install(
-  { fleet, load, notices }: Running,
-  machine: Machine,
-  program: string,
-): Promise<void> {
-  equal(await machine.node.stop('SIGTERM'), 0);
-  fleet.program = program;
-  await fleet.enrol(machine, serve, /joining the cluster/);
-  await until(`${machine.name} is back`, async () => {
-    for (const one of fleet.members) {
-      const { problems, nodes } = await one.status();
-      deepEqual([problems.filter(text => !text.startsWith('the version')), nodes.length], [[], 3]);
-    }
-    return true;
-  });
-  await load.flows();
-  await notices.send(machine);
-}
-
-const checkout = process.env.PREVIOUS_CHECKOUT;
-const previous = checkout ? join(checkout, 'packages/cli/bin/godwit.js') : launcher;
-
 export const operatorTrials: Trials = {
-  /** With `PREVIOUS_CHECKOUT`, that version forms the cluster. */
-  'machines-upgrade': trial(async running => {
-    const { fleet } = running;
-    const [first, second, third] = fleet.members;
-    for (const machine of [third, second, first]) await install(running, machine, launcher);
-    await statusShows(fleet, second, /^0 .*No problems/s);
-    // This machine's folder is written by this version, and must open in the previous one too.
-    await fleet.powerOff(third);
-    rmSync(third.path('data'), { recursive: true });
-    await fleet.enrol(third, ['cluster', 'join', await newToken(fleet, first)], joined);
-    for (const machine of [second, third, first]) await install(running, machine, previous);
-    await expectNoLoss(running);
-  }, previous),
-
-  /** Shares move from the homes of `PREVIOUS_CHECKOUT` to a machine with this version, and back. */
-  'machines-mixed-move': trial(async running => {
-    const { fleet, notices } = running;
-    fleet.program = launcher;
-    fleet.expectedProblem = /^the version/;
-    const added = await running.join('m4');
-    await fleet.healthy();
-    await notices.send(added);
-    await leave(running, added);
-    await expectNoLoss(running);
-  }, previous),
-
   'closed-port-and-new-address': trial(async running => {
     const { fleet } = running;
     const [first, second, third] = fleet.members;
