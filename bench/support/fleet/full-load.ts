@@ -9,11 +9,14 @@ const [deviceCount, workerCount] = [4000, 12];
 const undeliveredMax = 4 * deviceCount;
 const payload = `${'{"temp":21.5,"note":"'.padEnd(98, 'x')}"}`;
 
+/** The first level of the readings' topics. */
+export type Prefix = 'group' | 'flow';
+
 export class FullLoad {
   sent = 0;
   delivered = 0;
-  /** The first level of the readings' topics; null while nothing is sent. */
-  #prefix: 'group' | 'flow' | null = null;
+  /** Null while nothing is sent. */
+  #prefix: Prefix | null = null;
   /** For each device whose last reading is acknowledged, the function that sends its next one. */
   readonly #idle: (() => void)[] = [];
 
@@ -28,7 +31,7 @@ export class FullLoad {
     }
   }
 
-  sendTo(prefix: 'group' | 'flow' | null): void {
+  sendTo(prefix: Prefix | null): void {
     this.#prefix = prefix;
     this.#sendMore();
   }
