@@ -24,6 +24,9 @@ The [admin listener](../operate/monitoring.md) serves these metrics at \`GET /me
 [a cluster](../operate/cluster-operation.md#watch-it)),
 most series have the label \`home\`. The labels \`flow\`, \`stream\` and \`queue\` hold the names that you gave.
 
+No metric has a label for each topic, because clients can invent any number of topics. To count the messages of some topics,
+give their filter [a flow](../concepts/glossary.md#flow), which has metrics of its own.
+
 | Name | Type | Meaning |
 |---|---|---|
 ${rows.join('')}`;

@@ -64,7 +64,7 @@ export const clusterKeys: Keys<ClusterConfig> = {
   takeoverSeconds: {
     type: integer(4, 60),
     default: 5,
-    help: 'How long the home (the active node) may be silent before another takes over.',
+    help: 'How long the node that runs a home may be silent before another takes that home over.',
   },
   willGraceSeconds: {
     type: integer(0, 3600),
