@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { type Config, readConfig, Server } from '@godwit/server';
 import { type RunningServer, startServer } from '@godwit/server/threads';
-import { launcher } from '@godwit/testkit/internal';
+import { checkedFetch, launcher } from '@godwit/testkit/internal';
 import { Program } from '@godwit/testkit/program';
 import mqtt, { type IClientOptions, type MqttClient } from 'mqtt';
 import { ServerSite } from '../../packages/server/src/testing/server-site.ts';
@@ -96,7 +96,7 @@ export class Site extends ServerSite {
   async api(path: string, method = 'GET', body?: object): Promise<string> {
     const headers = { 'content-type': 'application/json' };
     const request = { method, headers, body: JSON.stringify(body) };
-    const response = await fetch(`${this.#running!.adminUrl}${path}`, request);
+    const response = await checkedFetch(`${this.#running!.adminUrl}${path}`, request);
     if (response.ok) return response.text();
     throw new Error(await response.text());
   }

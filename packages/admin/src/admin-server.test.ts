@@ -6,6 +6,7 @@ import { suite, test } from 'node:test';
 import { type Broker, Metrics } from '@godwit/broker';
 import { Latencies } from '@godwit/broker/internal';
 import { systemClock } from '@godwit/runtime';
+import { VirtualClock } from '@godwit/testkit';
 import { Fixture } from '@godwit/testkit/fixture';
 import type { AdminOptions } from './admin-server.ts';
 import type { AdminSystem } from './admin-system.ts';
@@ -66,7 +67,8 @@ suite('the admin listener', () => {
       inspector: { phase: 'starting', storage: 'stalled' },
       load: { state: 'normal' },
     };
-    const system = systemOf(broker, audit);
+    // On a clock that stands still, the statistics never sample this incomplete broker.
+    const system = { ...systemOf(broker, audit), clock: new VirtualClock() };
     const { call } = await adminBench(t, { system });
     equal((await call('/livez')).status, 200);
     const ready = await call('/readyz');

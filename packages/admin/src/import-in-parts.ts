@@ -1,18 +1,18 @@
 /** Sends an import of users in as many requests as it needs. The command and the dashboard both use it. */
 import type { ImportAnswer } from './import-answer.ts';
 
-export interface ImportCalls {
-  send(request: object): Promise<ImportAnswer>;
+export interface ImportCalls<Request = object> {
+  send(request: Request): Promise<ImportAnswer>;
   onProgress(sentence: string): void;
   /** Gets the sum of the answers after each part. Save its passwords, because a later part may fail. */
   onPart?(sum: ImportAnswer): void;
 }
 
 /** @returns the sum of the answers for all parts of the file */
-export async function importInParts(
-  request: object,
+export async function importInParts<Request extends object = object>(
+  request: Request,
   dryRun: boolean,
-  calls: ImportCalls,
+  calls: ImportCalls<Request>,
 ): Promise<ImportAnswer> {
   let sum: ImportAnswer | undefined;
   // An older broker knows no offset, so it is sent only after the broker has asked for it.

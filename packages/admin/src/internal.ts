@@ -1,5 +1,19 @@
 /** Names for Godwit's own packages, which may change in any release. They also run in a browser. */
 
+export { type RequestParts, requestTarget } from './request-target.ts';
+export type {
+  ApiAnswer,
+  ApiArguments,
+  ApiBody,
+  ApiItem,
+  ApiQuery,
+  ApiRequest,
+  ListName,
+  ParamName,
+  RouteName,
+  StreamName,
+  StreamQuery,
+} from './routes/api-contract.ts';
 export {
   alarmCourse,
   lostAdvice,

@@ -1,4 +1,5 @@
 /** Names for Godwit's own packages. They may change in any release. */
 
+export { checkedFetch, responseFaults, schemaFaults } from './checked-fetch.ts';
 export { launcher, sourceLauncher } from './command.ts';
 export { isLongRun, repeats } from './repeats.ts';

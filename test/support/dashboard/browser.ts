@@ -1,12 +1,14 @@
 /** Debian's chromium with the dashboard in it, signed in, and everything it complained about. */
 import { readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
+import { responseFaults } from '@godwit/testkit/internal';
 import {
   type Browser,
   type BrowserContext,
   chromium,
   type Locator,
   type Page,
+  type Response,
 } from 'playwright-core';
 
 /** Set by the script of axe-core, which runs in the page. */
@@ -53,7 +55,7 @@ export const click = (page: Page, name: string): Promise<void> =>
 
 export class Visitor implements AsyncDisposable {
   readonly page: Page;
-  /** Console errors and uncaught exceptions. */
+  /** Console errors, uncaught exceptions, and responses that differ from their schema. */
   readonly complaints: string[] = [];
   readonly #context: BrowserContext;
   readonly #url: string;
@@ -86,7 +88,25 @@ export class Visitor implements AsyncDisposable {
         this.complaints.push(message.text());
       }
     });
+    page.on('response', response => void this.#compareWithSchema(response));
     page.on('pageerror', error => this.complaints.push(String(error)));
+  }
+
+  async #compareWithSchema(response: Response): Promise<void> {
+    // Only the broker's own responses have a date, and not those that a test makes up.
+    const { date, 'content-type': type = '' } = response.headers();
+    if (!response.ok() || date === undefined || !type.startsWith('application/json')) return;
+    try {
+      this.complaints.push(
+        ...(await responseFaults(
+          response.request().method(),
+          response.url(),
+          await response.json(),
+        )),
+      );
+    } catch {
+      // The page has aborted the request, or the test is over.
+    }
   }
 
   /** Goes to a page of the dashboard, as `/clients`. */

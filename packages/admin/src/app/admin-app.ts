@@ -210,11 +210,11 @@ function paramsOf({ req }: Call): Record<string, string> {
   );
 }
 
-/** What a query says of parts of a field, as `attr.site=north`, becomes one table. */
+/** What a query says of parts of a field, as `attr.site=north` or OpenAPI's `attr[site]=north`, becomes one table. */
 function tables(query: Readonly<Record<string, string>>): Readonly<Record<string, unknown>> {
   const found: Record<string, unknown> = {};
   for (const [name, value] of Object.entries(query)) {
-    const [field, path] = name.split(/\.(.*)/s);
+    const [field, path] = name.replace(/^(\w+)\[(.*)\]$/s, '$1.$2').split(/\.(.*)/s);
     if (path === undefined) found[name] = value;
     else found[field] = { ...(found[field] as object), [path]: value };
   }

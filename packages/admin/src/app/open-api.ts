@@ -1,8 +1,18 @@
 /** The API described for programs: OpenAPI 3.1, made from the routes themselves. */
-import { z } from 'zod';
+import type { z } from 'zod';
 import { type ApiRoute, apiPrefix } from '../http/route.ts';
 import { type Permission, scopesFor } from '../http/scope.ts';
+import type { StreamName } from '../routes/api-contract.ts';
 import { apiRoutes } from '../routes/api-routes.ts';
+import { eventRoutes } from '../routes/events/event-routes.ts';
+import { answerSchema, eventSchema, type JsonSchema, schemaOf } from './json-schemas.ts';
+
+export const conditionTexts = {
+  'If-Match': 'The `ETag` that you have read. The response is 412 if it has changed since.',
+  'If-None-Match': 'With `*`, the response is 412 if the name is taken.',
+};
+
+const security = [{ token: [] }, { login: [] }, {}];
 
 const problem = {
   description: 'What is wrong',
@@ -16,6 +26,8 @@ export function openApi(version: string): object {
     paths[path] ??= {};
     paths[path][route.method] = operation(route);
   }
+  for (const [name, stream] of Object.entries(eventRoutes))
+    paths[name.replace('get ', apiPrefix)] = { get: streamOperation(stream) };
   return {
     openapi: '3.1.0',
     info: { title: 'Godwit', version, license: { name: 'Apache-2.0', identifier: 'Apache-2.0' } },
@@ -33,7 +45,14 @@ export function openApi(version: string): object {
             title: { type: 'string' },
             status: { type: 'integer' },
             detail: { type: 'string' },
-            issues: { type: 'array', description: 'The invalid fields: `field` and `message`.' },
+            issues: {
+              type: 'array',
+              description: 'The invalid fields.',
+              items: {
+                type: 'object',
+                properties: { field: { type: 'string' }, message: { type: 'string' } },
+              },
+            },
           },
         },
       },
@@ -48,49 +67,62 @@ export function permissionText(permission: Permission): string {
   return `Scope: \`${scopesFor(permission).join('` or `')}\`.`;
 }
 
-function operation({ path, summary, scope, query, body, bulk, answer }: ApiRoute): object {
+function operation(route: ApiRoute): object {
+  const { path, summary, scope, query, body, bulk, conditions = [] } = route;
   const inPath = Array.from(path.matchAll(/\{(\w+)\}/g), ([, name]) => ({
     name,
     in: 'path',
     required: true,
     schema: { type: 'string' },
   }));
+  const inHeaders = conditions.map(name => ({
+    name,
+    in: 'header',
+    description: conditionTexts[name],
+    schema: { type: 'string' },
+  }));
   const type = bulk === 'lines' ? 'application/x-ndjson' : 'application/json';
   return {
     summary,
     description: permissionText(scope),
-    security: scope === 'none' ? [] : [{ token: [] }, { login: [] }, {}],
-    parameters: [...inPath, ...queryParameters(query)],
+    security: scope === 'none' ? [] : security,
+    parameters: [...inPath, ...queryParameters(query), ...inHeaders],
     ...(body !== undefined && {
       requestBody: { required: true, content: { [type]: { schema: schemaOf(body) } } },
     }),
-    responses: { ...success(answer), default: problem },
+    responses: { ...success(answerSchema(route)), default: problem },
   };
 }
 
-function success(answer: z.ZodType | undefined): object {
-  if (answer === undefined) return { '204': { description: 'Done' } };
-  const schema = schemaOf(answer);
-  return { '200': { description: 'As asked', content: { 'application/json': { schema } } } };
+/** OpenAPI 3.1 cannot describe single events, so their schemas are in the extension `x-events`. */
+function streamOperation({ summary, query, events }: (typeof eventRoutes)[StreamName]): object {
+  const schemas = Object.entries(events).map(([name, data]) => [name, eventSchema(data)]);
+  const stream = { schema: { type: 'string' }, 'x-events': Object.fromEntries(schemas) };
+  return {
+    summary,
+    description: permissionText('read'),
+    security,
+    parameters: queryParameters(query),
+    responses: {
+      '200': { description: 'Server-sent events', content: { 'text/event-stream': stream } },
+      default: problem,
+    },
+  };
 }
 
-interface ObjectSchema {
-  readonly properties?: Readonly<Record<string, object>>;
-  readonly required?: readonly string[];
+function success(schema: JsonSchema | undefined): object {
+  if (schema === undefined) return { '204': { description: 'Done' } };
+  return { '200': { description: 'As asked', content: { 'application/json': { schema } } } };
 }
 
 function queryParameters(query: z.ZodType | undefined): object[] {
   if (query === undefined) return [];
-  const { properties = {}, required = [] } = schemaOf(query) as ObjectSchema;
+  const { properties = {}, required = [] } = schemaOf(query);
   return Object.entries(properties).map(([name, schema]) => ({
     name,
     in: 'query',
     required: required.includes(name),
+    ...(schema.type === 'object' && { style: 'deepObject', explode: true }),
     schema,
   }));
-}
-
-function schemaOf(type: z.ZodType): object {
-  const { $schema: _, ...schema } = z.toJSONSchema(type, { io: 'input' });
-  return schema;
 }

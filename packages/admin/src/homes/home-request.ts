@@ -41,7 +41,7 @@ export class HomeRequest<Query = object, Body = object> {
   async at<T>(
     home: number,
     changes: object = {},
-    route: string = nameAtHome(this.#route, Object(this.input.query)),
+    route: string = nameAtHome(this.#route, Object(this.input.query), this.input.body),
   ): Promise<T> {
     const {
       params,

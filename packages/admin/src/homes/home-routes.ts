@@ -3,6 +3,7 @@
 import type { Broker, SessionInfo, SessionOrder } from '@godwit/broker';
 import type { Page } from '../http/pager.ts';
 import { type ApiRoute, routeName } from '../http/route.ts';
+import type { RouteName } from '../routes/api-contract.ts';
 import { apiRoutes } from '../routes/api-routes.ts';
 import { connectedPrograms } from '../routes/leftovers.ts';
 import { shownLevel } from '../routes/message-routes.ts';
@@ -59,19 +60,21 @@ const routes: Readonly<Record<string, ApiRoute['run']>> = {
 };
 
 /** The filters that a home of version 0.4.0 would ignore, by route. */
-const newerFilters: Readonly<Record<string, readonly string[]>> = {
+const newerFilters: Readonly<Partial<Record<RouteName, readonly string[]>>> = {
   'get /retained': ['find'],
   'get /refused': ['find', 'clientId', 'topic'],
 };
 
 /** Renames a request with a newer filter, so that an older home fails instead of listing everything. */
-export function nameAtHome(route: ApiRoute, query: object): string {
-  const name = routeName(route);
+export function nameAtHome(route: ApiRoute, query: object, body?: unknown): string {
+  const name = routeName(route) as RouteName;
+  // A home of version 0.6.0 would publish the message without its properties.
+  if (name === 'post /messages' && 'properties' in Object(body)) return `${name} with properties`;
   return newerFilters[name]?.some(key => key in query) ? `filtered ${name}` : name;
 }
 
 export function homeRoute(asked: string): ApiRoute['run'] {
-  const name = asked.replace(/^filtered /, '');
+  const name = asked.replace(/^filtered | with properties$/, '');
   if (Object.hasOwn(routes, name)) return routes[name];
   throw new Error(`a home runs a version without "${name}"`);
 }

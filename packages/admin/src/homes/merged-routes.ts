@@ -5,6 +5,7 @@ import type { StatusAnswer } from '../broker-answers.ts';
 import type { Page, PageQuery } from '../http/pager.ts';
 import { Problem } from '../http/problem.ts';
 import { measuredAlarms } from '../metrics/alarm-metrics.ts';
+import type { ApiBody, RouteName } from '../routes/api-contract.ts';
 import { shownMetric } from '../routes/server-routes.ts';
 import { shownHolders } from '../stats/large-holders.ts';
 import type { LimitUse } from '../stats/limit-uses.ts';
@@ -41,7 +42,7 @@ type Answer = (request: HomeRequest<never, never>, reports: HomeReports) => unkn
 
 const chained = (request: HomeRequest<PageQuery>): unknown => chainedPage(request);
 
-const answers: Readonly<Record<string, Answer>> = {
+const answers: Readonly<Partial<Record<RouteName, Answer>>> = {
   'get /status': status,
   'get /metrics': metrics,
   'get /homes': async (_, reports) => ({ items: await reports.list() }),
@@ -110,7 +111,7 @@ const answers: Readonly<Record<string, Answer>> = {
 export function mergedRoute(name: string): Answer | undefined {
   if (name.includes('{clientId}'))
     return request => atHomeOf(request, request.input.params.clientId);
-  return answers[name];
+  return answers[name as RouteName];
 }
 
 async function atHomeOf(request: HomeRequest, key: string): Promise<object> {
@@ -124,9 +125,7 @@ function atHomeOfTopic(request: HomeRequest<{ topic: string }>): Promise<object>
 }
 
 /** A retained message is published at its home, so that the next request finds it there. */
-function publish(
-  request: HomeRequest<object, { topic: string; retain: boolean }>,
-): Promise<object> {
+function publish(request: HomeRequest<object, ApiBody<'post /messages'>>): Promise<object> {
   const { topic, retain } = request.input.body;
   return retain && !isReserved(topic) ? atHomeOf(request, topic) : request.here();
 }

@@ -20,6 +20,8 @@ export interface ApiRoute {
   readonly body: Shape | undefined;
   /** The body may be large. With `lines` it is a list with one JSON value on each line. */
   readonly bulk?: 'json' | 'lines';
+  /** The conditional headers that the route honours. */
+  readonly conditions?: readonly ('If-Match' | 'If-None-Match')[];
   /** The response schema; undefined for 204, no content. */
   readonly answer: z.ZodType | undefined;
   readonly run: (input: RouteInput, system: AdminSystem, parts: AppParts) => unknown;
@@ -45,28 +47,51 @@ type Described<T> = T extends readonly (infer Item)[]
   : T extends object
     ? { readonly [Key in keyof T as string extends Key ? never : Key]: Described<T[Key]> } & object
     : T;
-type Answer<A extends Shape> = Described<z.infer<A>>;
+type Parsed<S> = S extends Shape ? z.output<S> : unknown;
 
-interface RouteInit<Q extends Shape, B extends Shape, A extends Shape> {
-  readonly method: ApiRoute['method'];
-  readonly path: string;
-  readonly summary: string;
-  readonly scope: Permission;
-  readonly query?: Q;
-  readonly body?: B;
-  readonly bulk?: 'json' | 'lines';
-  readonly answer?: A;
-  run(
-    input: RouteInput<z.infer<Q>, z.infer<B>>,
-    system: AdminSystem,
-    parts: AppParts,
-  ): NoInfer<Answer<A> | Promise<Answer<A>>>;
+/** A query as callers write it: with numbers and booleans, and without the fields that have defaults. */
+type Asked<Q> = Q extends Shape
+  ? { [Key in keyof z.input<Q>]: z.output<Q>[Key & keyof z.output<Q>] }
+  : undefined;
+
+/** A route whose type remembers its contract. `api-contract.ts` collects these types. */
+export interface TypedRoute<Name, Query, Body, Answer> extends ApiRoute {
+  /** Exists only for the compiler. */
+  readonly contract?: { name: Name; query: Query; body: Body; answer: Answer };
 }
 
-/** Defines a route, and checks the input and the result of `run` against its schemas' types. */
-export function route<Q extends Shape = Shape, B extends Shape = Shape, A extends Shape = Shape>(
-  init: RouteInit<Q, B, A>,
-): ApiRoute {
+interface RouteInit<Method, Path, Q, B, A>
+  extends Pick<ApiRoute, 'summary' | 'scope' | 'bulk' | 'conditions'> {
+  readonly method: Method;
+  readonly path: Path;
+  readonly query?: Q;
+  readonly body?: B;
+  readonly answer?: A;
+  run(
+    input: RouteInput<Parsed<Q>, Parsed<B>>,
+    system: AdminSystem,
+    parts: AppParts,
+  ): NoInfer<Described<Parsed<A>> | Promise<Described<Parsed<A>>>>;
+}
+
+/**
+ * Defines a route, and checks the input and the result of `run` against its schemas' types.
+ * Do not annotate the result as `ApiRoute`, or callers cannot name the route.
+ */
+export function route<
+  Method extends ApiRoute['method'],
+  const Path extends string,
+  Q extends Shape | undefined = undefined,
+  B extends Shape | undefined = undefined,
+  A extends Shape | undefined = undefined,
+>(
+  init: RouteInit<Method, Path, Q, B, A>,
+): TypedRoute<
+  `${Method} ${Path}`,
+  Asked<Q>,
+  B extends Shape ? z.input<B> : undefined,
+  A extends Shape ? z.output<A> : undefined
+> {
   const { query, body, answer, run } = init;
   return { ...init, query, body, answer, run: run as ApiRoute['run'] };
 }

@@ -1,4 +1,4 @@
-/** The list of all API routes. */
+/** All routes of the API. Its types, its OpenAPI document and its reference derive from this table. */
 
 import type { ApiRoute } from '../http/route.ts';
 import { authenticatorRoutes } from './authenticator-routes.ts';
@@ -28,31 +28,27 @@ import { userRoutes } from './settings/user-routes.ts';
 import { statsRoutes } from './stats-routes.ts';
 import { streamRoutes } from './stream-routes.ts';
 
-export const apiRoutes: readonly ApiRoute[] = [
-  ...loginRoutes,
-  passwordRoute,
-  ...serverRoutes,
-  ...clusterRoutes,
-  ...maintenanceRoutes,
-  ...statsRoutes,
-  ...clientRoutes,
-  offlineRoute,
-  ...diagnosisRoutes,
-  ...groupRoutes,
-  ...messageRoutes,
-  ...retainedUndoRoutes,
-  ...deliveryRoutes,
-  ...flowRoutes,
-  ...streamRoutes,
-  ...queueRoutes,
-  ...userRoutes,
-  ...userCertificateRoutes,
-  ...userCsvRoutes,
-  ...ruleSetRoutes,
-  ...schemaRoutes,
-  ...banRoutes,
-  ...explainRoutes,
-  ...authenticatorRoutes,
-  ...settingRoutes,
-  ...configRoutes,
-];
+/** The routes by their heading in the reference. */
+export const routesBySubject = {
+  'Signing in': [...loginRoutes, passwordRoute],
+  'The server': [...serverRoutes, ...statsRoutes],
+  'Cluster and maintenance': [...clusterRoutes, ...maintenanceRoutes],
+  Clients: [...clientRoutes, offlineRoute, ...groupRoutes],
+  Troubleshooting: [...diagnosisRoutes, ...deliveryRoutes],
+  Messages: [...messageRoutes, ...retainedUndoRoutes],
+  Flows: flowRoutes,
+  Streams: streamRoutes,
+  'Work queues': queueRoutes,
+  Users: [...userRoutes, ...userCertificateRoutes, ...userCsvRoutes],
+  'Access rules and bans': [
+    ...ruleSetRoutes,
+    ...banRoutes,
+    ...explainRoutes,
+    ...authenticatorRoutes,
+  ],
+  Schemas: schemaRoutes,
+  Settings: [...settingRoutes, ...configRoutes],
+};
+
+export const apiRoutes: readonly ApiRoute[] =
+  Object.values<readonly ApiRoute[]>(routesBySubject).flat();

@@ -1,14 +1,15 @@
 /** Routes about the authenticators. */
 import { z } from 'zod';
-import { type ApiRoute, route } from '../http/route.ts';
+import { route } from '../http/route.ts';
+import { home } from './home-field.ts';
 
-export const authenticatorRoutes: readonly ApiRoute[] = [
+export const authenticatorRoutes = [
   route({
     method: 'get',
     path: '/access-warnings',
     summary: 'Warnings of authenticators without rules, without an audience or with weak hashes.',
     scope: 'read',
-    answer: z.object({ items: z.array(z.object({ message: z.string() })) }),
+    answer: z.object({ items: z.array(z.object({ home, message: z.string() })) }),
     run: (_, system) => ({ items: system.accessWarnings?.().map(message => ({ message })) ?? [] }),
   }),
   route({

@@ -1,10 +1,11 @@
 /** Routes that inspect clients, disconnect them and end their sessions. */
-import type { Attributes } from '@godwit/broker';
+import type { Attributes, SessionInfo } from '@godwit/broker';
 import { sessionOrders } from '@godwit/broker/internal';
+import type { ProtocolVersion } from '@godwit/protocol';
 import { z } from 'zod';
 import { noteChanges } from '../audit-entry.ts';
 import { Problem } from '../http/problem.ts';
-import { type ApiRoute, route } from '../http/route.ts';
+import { route } from '../http/route.ts';
 import { oldPasswordUntilMs } from '../stats/login-alarms.ts';
 import { done } from './done.ts';
 import { home } from './home-field.ts';
@@ -14,6 +15,8 @@ const text = z.string().max(65_535);
 const count = z.int().min(0);
 const qos = z.int().min(0).max(2);
 
+type Departure = NonNullable<SessionInfo['departure']>;
+
 const session = z.object({
   home,
   clientId: text,
@@ -21,19 +24,21 @@ const session = z.object({
   isConnected: z.boolean(),
   isDurable: z.boolean().describe('It survives the broker.'),
   expirySeconds: count.nullable().describe('Seconds it outlives its connection; null: for ever.'),
-  subscriptions: count,
+  subscriptions: count.describe('The number of subscriptions.'),
   queuedMessages: count,
-  queuedBytes: count,
+  queuedBytes: count.describe('The size of the waiting messages.'),
   inflightMessages: count,
-  hasWill: z.boolean(),
+  hasWill: z.boolean().describe('Whether the session has a will.'),
   attributes: z.record(z.string(), z.string()).describe('What else is known of the client.'),
   connection: z
     .object({
       username: text.nullable(),
-      protocolVersion: z.int().describe('3 for 3.1, 4 for 3.1.1, 5 for 5.0.'),
+      protocolVersion: (z.int() as z.ZodType<ProtocolVersion>).describe(
+        '3 for 3.1, 4 for 3.1.1, 5 for 5.0.',
+      ),
       remoteAddress: text,
       remotePort: count,
-      connectedSeconds: count,
+      connectedSeconds: count.describe('The age of the connection.'),
       silentSeconds: count.describe('Since the last packet that came from the client.'),
       silentSecondsMax: count.nullable().describe('Silence that ends the connection.'),
       outboundBytes: count.describe('Bytes written that the client has not taken.'),
@@ -44,7 +49,7 @@ const session = z.object({
   departure: z
     .object({
       atMs: count.describe('Wall time.'),
-      reason: text.describe(
+      reason: (text as z.ZodType<Departure['reason']>).describe(
         '`normal`, `connection_lost`, `shutdown`, `moved`, or a cause of `/refused`.',
       ),
       username: text.nullable(),
@@ -62,9 +67,9 @@ const subscription = z.object({
   clientId: text,
   filter: text,
   qos,
-  noLocal: z.boolean(),
-  retainAsPublished: z.boolean(),
-  identifier: count,
+  noLocal: z.boolean().describe('The client does not get its own messages.'),
+  retainAsPublished: z.boolean().describe('Messages keep their RETAIN flag.'),
+  identifier: count.describe('The subscription identifier; 0 for none.'),
 });
 
 const waiting = z.object({
@@ -94,13 +99,13 @@ const listQuery = z.strictObject({
     .describe(
       'Values of attributes: `attr.site=north`; looks at all clients unless `site` is indexed.',
     ),
-  connected: flag,
+  connected: flag.describe('Only the connected, or only the offline clients.'),
   slow: flag.describe('Whether the client takes less than it is sent.'),
   sort: z
     .enum(sessionOrders)
     .optional()
     .describe('By default they come in the order in which they began.'),
-  descending: flag,
+  descending: flag.describe('Reverses the order.'),
 });
 
 /** Upper bound on a sorted listing: sorting holds the requested page and all earlier ones. */
@@ -115,6 +120,7 @@ function found<T>(clientId: string, value: T | undefined): T {
 }
 
 const knownAttributes = z.object({
+  home,
   items: z.array(
     z.object({
       path: text.describe('As `site` or `preferred.language`.'),
@@ -133,7 +139,7 @@ function described(
   return { items: [...found(clientId, attributes).values()] };
 }
 
-export const clientRoutes: readonly ApiRoute[] = [
+export const clientRoutes = [
   route({
     method: 'get',
     path: '/clients',
@@ -184,11 +190,11 @@ export const clientRoutes: readonly ApiRoute[] = [
     answer: session.extend({
       certificate: z
         .object({
-          subject: text,
-          commonName: text.optional(),
-          subjectAltNames: z.array(text),
-          fingerprint256: text,
-          issuer: text.optional(),
+          subject: text.describe('The distinguished name.'),
+          commonName: text.optional().describe('The subject’s common name.'),
+          subjectAltNames: z.array(text).describe('The alternative names.'),
+          fingerprint256: text.describe('The SHA-256 fingerprint.'),
+          issuer: text.optional().describe('The authority that has signed it.'),
           validFromMs: z.int().optional(),
           expiresAtMs: z.int().optional(),
         })
@@ -214,6 +220,7 @@ export const clientRoutes: readonly ApiRoute[] = [
     scope: 'read',
     query: countQuery,
     answer: z.object({
+      home,
       items: z.array(waiting),
     }),
     async run({ params, query }, { broker }) {
@@ -229,9 +236,10 @@ export const clientRoutes: readonly ApiRoute[] = [
     scope: 'read',
     query: countQuery,
     answer: z.object({
+      home,
       items: z.array(
         z.object({
-          packetId: count,
+          packetId: count.describe('The packet identifier.'),
           state: z.enum(['awaiting-puback', 'awaiting-pubrec', 'awaiting-pubcomp']),
           message: waiting
             .nullable()
@@ -254,7 +262,7 @@ export const clientRoutes: readonly ApiRoute[] = [
     summary: 'Subscriptions of a client.',
     scope: 'read',
     query: z.strictObject(pageQuery),
-    answer: pageOf(subscription),
+    answer: pageOf(subscription).extend({ home }),
     run({ params, query }, { broker }, { pager }) {
       const all = found(params.clientId, broker.inspector.subscriptions(params.clientId));
       return pager.page({ name: `subscriptions of ${params.clientId}`, items: () => all }, query);

@@ -2,9 +2,9 @@
 import { z } from 'zod';
 import type { ClusterStatus } from '../cluster-view.ts';
 import { Problem } from '../http/problem.ts';
-import { type ApiRoute, route } from '../http/route.ts';
-import { alarmAnswer } from './alarm-answer.ts';
+import { route } from '../http/route.ts';
 import { done } from './done.ts';
+import { alarmAnswer } from './fields/alarm-answer.ts';
 
 const ifItDies = z.string().nullable().describe('What its death would cause; null if it is down.');
 
@@ -16,7 +16,7 @@ const node = z.object({
   isServing: z.boolean().describe('Whether clients that connect to it are served.'),
   canTakeOver: z.boolean().describe('Whether it keeps copies of homes, and all are complete.'),
   zone: z.string().nullable().optional().describe('Its failure domain; null if not known.'),
-  link: z.string().nullable(),
+  link: z.string().nullable().describe('The address for other nodes.'),
   version: z.string().nullable(),
   lagRecords: z.int().nullable().describe('Log records that its copy lacks, sampled each second.'),
   ifItDies,
@@ -32,7 +32,7 @@ const home = z.object({
 });
 
 const server = z.object({
-  url: z.string(),
+  url: z.string().describe('Its address.'),
   name: z.string(),
   version: z.string(),
   state: z.enum(['up', 'slow', 'behind', 'damaged', 'down']),
@@ -51,7 +51,7 @@ const status: z.ZodType<ClusterStatus> = z.object({
   name: z.string(),
   node: z.string().describe('The node that answers.'),
   home: z.string().nullable().describe('The active node; with several homes, that of home 0.'),
-  hasQuorum: z.boolean(),
+  hasQuorum: z.boolean().describe('Whether most log servers are up.'),
   nodes: z.array(node),
   servers: z.array(server).describe('The log servers.'),
   zones: z.array(zone).optional().describe('The failure domains.'),
@@ -68,7 +68,7 @@ const status: z.ZodType<ClusterStatus> = z.object({
   sharesToMove: z.int().optional().describe('Above 0 while the number of homes changes.'),
 });
 
-export const clusterRoutes: readonly ApiRoute[] = [
+export const clusterRoutes = [
   route({
     method: 'get',
     path: '/cluster',
@@ -82,7 +82,7 @@ export const clusterRoutes: readonly ApiRoute[] = [
     path: '/cluster/homes',
     summary: 'Sets the number of homes. Sessions then move in the background.',
     scope: 'write',
-    body: z.strictObject({ count: z.int().min(1).max(64) }),
+    body: z.strictObject({ count: z.int().min(1).max(64).describe('The number of homes.') }),
     async run({ body, note }, { cluster }) {
       if (!cluster?.control?.setHomes)
         throw new Problem(409, 'this server is not part of a cluster');

@@ -1,14 +1,14 @@
 /** Routes that explain a missing message: who gets a topic, and when a client was away. */
-import { adminClientPrefix } from '@godwit/broker/internal';
+import { adminClientPrefix, type ClientDepartures } from '@godwit/broker/internal';
 import { z } from 'zod';
-import { type ApiRoute, route } from '../http/route.ts';
+import { route } from '../http/route.ts';
 import { home } from './home-field.ts';
 import { checkedTopic } from './message-routes.ts';
 import { pageOf, pageQuery } from './paging.ts';
 
 const text = z.string().max(65_535);
 
-export const deliveryRoutes: readonly ApiRoute[] = [
+export const deliveryRoutes = [
   route({
     method: 'get',
     path: '/receivers',
@@ -60,7 +60,7 @@ export const deliveryRoutes: readonly ApiRoute[] = [
           .array(
             z.object({
               atMs: z.int(),
-              reason: text,
+              reason: text as z.ZodType<ClientDepartures['latest'][number]['reason']>,
               remoteAddress: text,
               isWillWithdrawn: z
                 .boolean()

@@ -8,11 +8,13 @@ const clientsIn = async (response: Response): Promise<string[]> =>
 test('refusals are found by whole client and topic, even if the broker has cut the text', async t => {
   const { broker, call } = await adminBench(t);
   const long = 'x'.repeat(300);
+  broker.refusals.add('publish', 'other', { clientId: '' });
+  const [entry] = broker.refusals.list();
   const refusals = [
     ['board', 'publish', 'lock/door'],
     ['board-2', 'subscribe', '$share/g/lock/+'],
     ['wordy', 'publish', `${long.slice(0, 256)}…`],
-  ].map(([clientId, kind, topic]) => ({ clientId, kind, topic, address: '' }));
+  ].map(([clientId, kind, topic]) => ({ ...entry, clientId, kind, topic }));
   t.mock.method(broker.refusals, 'list', () => refusals);
   for (const [query, expected] of [
     ['clientId=board', ['board']],

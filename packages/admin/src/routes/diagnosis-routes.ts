@@ -15,34 +15,84 @@ import { noteChanges } from '../audit-entry.ts';
 import type { CertificateAnswer, ClientLimitAnswer, RefusedAnswer } from '../broker-answers.ts';
 import { certificateState, certificateStates } from '../certificates.ts';
 import { Problem } from '../http/problem.ts';
-import { type ApiRoute, route } from '../http/route.ts';
+import { route } from '../http/route.ts';
 import type { SettingName } from '../setting-store.ts';
 import { topicSearch } from '../wording/search.ts';
+import { rulePlace } from './fields/rule-place-field.ts';
 import { home } from './home-field.ts';
 import { missingRights } from './missing-rights.ts';
 import { pageOf, pageQuery } from './paging.ts';
-import { rulePlace } from './rule-place-field.ts';
 import { changeSettings } from './settings/setting-routes.ts';
 
 const name = z.string().max(65_535);
 const client = { home, clientId: z.string(), username: z.string().nullable(), address: z.string() };
-const counts = z.object(Object.fromEntries(trafficCounters.map(key => [key, z.number()])));
+const counts = z.object(shapeOf(trafficCounters, () => z.number()));
 const rule = z.strictObject({
   kind: z.enum(clientLimitKinds),
-  value: name.min(1),
+  value: name.min(1).describe('A client identifier, a user name or a group.'),
   stored: z.boolean().optional().describe('Without it, a change lasts until a reload or restart.'),
-  ...Object.fromEntries(
-    clientLimitNames.map(key => [
-      key,
-      z.int().min(limitRanges[key][0]).max(limitRanges[key][1]).optional(),
-    ]),
+  ...shapeOf(clientLimitNames, key =>
+    z
+      .int()
+      .min(limitRanges[key][0])
+      .max(limitRanges[key][1])
+      .optional()
+      .describe(`Replaces \`limits.${key}\` for these clients.`),
   ),
 });
+
+export const refusal = z.object({
+  kind: z.enum(refusalKinds),
+  cause: z.string().describe('See the reference of codes.'),
+  mistake: z.string().optional().describe('The exact mistake; see the reference of codes.'),
+  reason: z.string(),
+  advice: z.string().describe('What to change.'),
+  ...client,
+  topic: z.string(),
+  detail: z.string().describe('The exact fault, such as the rule or the schema’s error.'),
+  logins: z
+    .array(z.string())
+    .optional()
+    .describe('Why a login was refused; see the reference of codes.'),
+  rulePlace,
+  willTopic: z.string().optional().describe('The topic of a refused will.'),
+  sessionOwner: z.string().optional().describe('The other user to whom the session belongs.'),
+  topics: z
+    .array(z.string())
+    .optional()
+    .describe('The last 32 refused topics, if there are several.'),
+  hasMoreTopics: z.boolean().optional().describe('`topics` lacks earlier topics.'),
+  isUserAdded: z.boolean().optional().describe('The unknown user has been added since.'),
+  count: z.int(),
+  firstAtMs: z.number(),
+  lastAtMs: z.number().describe('When it last happened.'),
+  missing: z
+    .array(
+      z.object({
+        action: z.string(),
+        topic: z.string(),
+        deniedBy: z
+          .string()
+          .nullable()
+          .describe('The place of the rule that denies it; null if no rule allows it.'),
+        rulePlace,
+      }),
+    )
+    .optional()
+    .describe('The rights that the client lacks now; empty if the rules now allow the request.'),
+}) as z.ZodType<RefusedAnswer>;
 
 const settingOf = ({ kind, value }: ClientLimitRule): SettingName => ({
   kind: 'client-limits',
   name: `${kind}:${value}`,
 });
+
+function shapeOf<Key extends string, Schema>(
+  keys: readonly Key[],
+  schemaOf: (key: Key) => Schema,
+): Record<Key, Schema> {
+  return Object.fromEntries(keys.map(key => [key, schemaOf(key)])) as Record<Key, Schema>;
+}
 
 function textsOf({
   clientId,
@@ -76,7 +126,7 @@ function isAbout(
   return [topic, willTopic, ...topics].some(one => standsFor(one, wanted));
 }
 
-export const diagnosisRoutes: readonly ApiRoute[] = [
+export const diagnosisRoutes = [
   route({
     method: 'get',
     path: '/refused',
@@ -99,47 +149,7 @@ export const diagnosisRoutes: readonly ApiRoute[] = [
         .optional()
         .describe('Adds `missing` to the refusals by access rules.'),
     }),
-    answer: pageOf(
-      z.object({
-        kind: z.enum(refusalKinds),
-        cause: z.string(),
-        mistake: z.string().optional().describe('The exact mistake; see the reference of codes.'),
-        reason: z.string(),
-        advice: z.string(),
-        ...client,
-        topic: z.string(),
-        detail: z.string(),
-        logins: z
-          .array(z.string())
-          .optional()
-          .describe('Why a login was refused; see the reference of codes.'),
-        rulePlace,
-        willTopic: z.string().optional().describe('The topic of a refused will.'),
-        sessionOwner: z.string().optional().describe('The other user to whom the session belongs.'),
-        topics: z
-          .array(z.string())
-          .optional()
-          .describe('The last 32 refused topics, if there are several.'),
-        hasMoreTopics: z.boolean().optional().describe('`topics` lacks earlier topics.'),
-        isUserAdded: z.boolean().optional().describe('The unknown user has been added since.'),
-        count: z.int(),
-        firstAtMs: z.number(),
-        lastAtMs: z.number(),
-        missing: z
-          .array(
-            z.object({
-              action: z.string(),
-              topic: z.string(),
-              deniedBy: z.string().nullable(),
-              rulePlace,
-            }),
-          )
-          .optional()
-          .describe(
-            'The rights that the client lacks now; empty if the rules now allow the request.',
-          ),
-      }),
-    ),
+    answer: pageOf(refusal),
     async run({ query }, system) {
       const { kind, search = '', find = '', clientId, topic, offset, limit, missing } = query;
       await system.broker.refusals.record.restored;
@@ -171,11 +181,19 @@ export const diagnosisRoutes: readonly ApiRoute[] = [
     summary: 'Measures the connected clients for one second, and lists the busiest.',
     scope: 'read',
     query: z.strictObject({
-      sort: z.enum(trafficCounters).default('messagesIn'),
+      sort: z.enum(trafficCounters).default('messagesIn').describe('The counter to sort by.'),
       limit: pageQuery.limit,
       clientId: name.optional(),
     }),
-    answer: z.object({ items: z.array(z.object({ ...client, total: counts, perSecond: counts })) }),
+    answer: z.object({
+      items: z.array(
+        z.object({
+          ...client,
+          total: counts.describe('Since the client connected.'),
+          perSecond: counts,
+        }),
+      ),
+    }),
     run: async ({ query }, { broker }) => ({ items: await broker.traffic(query) }),
   }),
   route({
@@ -230,10 +248,10 @@ export const diagnosisRoutes: readonly ApiRoute[] = [
       items: z.array(
         z.object({
           home,
-          file: z.string(),
-          names: z.string(),
+          file: z.string().describe('The path of the file.'),
+          names: z.string().describe('The names that it is valid for.'),
           authority: z.string().optional().describe('The root that devices must trust, in PEM.'),
-          isRevocationList: z.boolean().optional(),
+          isRevocationList: z.boolean().optional().describe('True for a revocation list.'),
           validFromMs: z.int(),
           expiresAtMs: z.int(),
           state: z.enum(certificateStates),

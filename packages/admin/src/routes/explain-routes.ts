@@ -3,17 +3,18 @@ import type { ConnectRequest } from '@godwit/broker';
 import type { QoS } from '@godwit/protocol';
 import { z } from 'zod';
 import type { AdminSystem } from '../admin-system.ts';
-import { questionKinds } from '../explanation.ts';
+import { type ExplainedStep, questionKinds } from '../explanation.ts';
 import { Problem } from '../http/problem.ts';
-import { type ApiRoute, route } from '../http/route.ts';
+import { route } from '../http/route.ts';
+import { rulePlace } from './fields/rule-place-field.ts';
+import { home } from './home-field.ts';
 import { pageOf, pageQuery } from './paging.ts';
-import { rulePlace } from './rule-place-field.ts';
 import { refusable, ruleSetKind, settingDocument, settingsOf } from './settings/setting-routes.ts';
 
 const text = z.string().max(65_535);
 
 const body = z.strictObject({
-  question: z.enum(questionKinds),
+  question: z.enum(questionKinds).describe('What the client would try.'),
   topic: text
     .optional()
     .describe('Topic, or for `subscribe` a filter; for all questions but `connect`.'),
@@ -43,7 +44,7 @@ const body = z.strictObject({
 
 type Asked = z.infer<typeof body>;
 
-export const explainRoutes: readonly ApiRoute[] = [
+export const explainRoutes = [
   route({
     method: 'get',
     path: '/rules',
@@ -78,7 +79,8 @@ export const explainRoutes: readonly ApiRoute[] = [
     scope: 'read',
     body,
     answer: z.object({
-      isAllowed: z.boolean(),
+      home,
+      isAllowed: z.boolean().describe('The verdict.'),
       reasonCode: z.int().describe('What a client of MQTT 5.0 would be told; 0: allowed.'),
       why: z.string().describe('For people.'),
       detail: z.string().optional().describe('`why` without the leading verdict.'),
@@ -88,11 +90,13 @@ export const explainRoutes: readonly ApiRoute[] = [
       steps: z
         .array(
           z.object({
-            authenticator: z.string(),
-            verdict: z.string(),
-            why: z.string(),
+            authenticator: z.string().describe('Its type.'),
+            verdict: (z.string() as z.ZodType<ExplainedStep['verdict']>).describe(
+              '`allow`, `deny`, `ignore` or `error`.',
+            ),
+            why: z.string().describe('The reason, for people.'),
             code: z.string().optional().describe('See the reference of codes.'),
-            facts: z.record(z.string(), z.unknown()).optional(),
+            facts: z.record(z.string(), z.unknown()).optional().describe('The fields of the code.'),
           }),
         )
         .describe('Who was asked who the client is, in order.'),

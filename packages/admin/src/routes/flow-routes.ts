@@ -5,7 +5,7 @@ import type { AdminSystem } from '../admin-system.ts';
 import type { FlowAnswer, FlowSample, FlowTrial } from '../answers.ts';
 import { type FlowControl, type FlowInfo, type FlowMessage, flowStates } from '../flow-control.ts';
 import { Problem } from '../http/problem.ts';
-import { type ApiRoute, route } from '../http/route.ts';
+import { route } from '../http/route.ts';
 import { done } from './done.ts';
 import {
   changeSetting,
@@ -13,6 +13,7 @@ import {
   putSetting,
   refusable,
   settingDocument,
+  settingOutcome,
   settingsOf,
   storedFields,
   storedShape,
@@ -20,7 +21,8 @@ import {
 
 const shownPayloadBytesMax = 1024;
 const text = z.string().nullable();
-const expression = z.string().max(8192).optional();
+const ruleKey = text.describe('This key of the flow’s rule; null if it is not set.');
+const expression = z.string().max(8192).optional().describe('Replaces this key of the rule.');
 const message = z.strictObject({ topic: z.string(), payload: z.string() });
 const counted = z.object({ count: z.int().describe('The messages that were affected.') });
 
@@ -41,24 +43,31 @@ const failedMessage = z.object({
 
 const flow = z.object({
   name: z.string(),
-  from: text,
+  from: text.describe('The source of the flow.'),
   to: text,
-  each: text,
-  when: text,
-  payload: text,
-  key: text,
-  changed: text,
-  becomes: text.optional(),
-  decode: z.enum(['sparkplug', 'protobuf']).optional(),
+  each: ruleKey,
+  when: ruleKey,
+  payload: ruleKey,
+  key: ruleKey,
+  changed: ruleKey,
+  becomes: ruleKey.optional(),
+  decode: z
+    .enum(['sparkplug', 'protobuf'])
+    .optional()
+    .describe('The format that the flow decodes.'),
   sparkplug: z
-    .object({ metrics: z.int(), gaps: z.int(), rebirths: z.int() })
+    .object({
+      metrics: z.int().describe('Decoded metrics.'),
+      gaps: z.int().describe('Gaps in `seq`.'),
+      rebirths: z.int().describe('Requests for a new birth.'),
+    })
     .optional()
     .describe('Decoded metrics, gaps in `seq` and requests for a new birth, since the start.'),
   isStored: z.boolean().describe('False for a flow of the configuration, which is read-only.'),
   state: z.enum(flowStates),
   waitingMessages: z.int(),
-  waitingBytes: z.int(),
-  bytesMax: z.int(),
+  waitingBytes: z.int().describe('The size of the backlog.'),
+  bytesMax: z.int().describe('Upper bound on the backlog.'),
   room: z.number().describe('The free part of `bytesMax`, from 0 to 1.'),
   behindSeconds: z.int().describe('The age of the oldest waiting message.'),
   perSecond: z.int().describe('Messages that reached the target in the last second.'),
@@ -71,8 +80,11 @@ const flow = z.object({
   stuck: failedMessage.nullable().describe('The message that the flow is stuck at.'),
   counts: z.record(z.string(), z.int()).describe('Messages since the start, by result.'),
   error: text.describe('Why the flow stands still now.'),
-  lastError: z.object({ message: z.string(), atMs: z.int() }).nullable(),
-  retryInSeconds: z.int().nullable(),
+  lastError: z
+    .object({ message: z.string(), atMs: z.int() })
+    .nullable()
+    .describe('The latest error, also if it is over.'),
+  retryInSeconds: z.int().nullable().describe('The time until the next attempt.'),
   advice: z.string().optional().describe('What limits the rate of the flow, and the cure.'),
   homes: z
     .array(z.int())
@@ -88,7 +100,7 @@ const flow = z.object({
 
 const trial = z.object({
   message,
-  result: z.enum(['sent', 'filtered', 'dead']),
+  result: z.enum(['sent', 'filtered', 'dead']).describe('What the flow would do with the message.'),
   to: text,
   key: text,
   payload: text,
@@ -153,11 +165,11 @@ function find(system: AdminSystem, name: string): [FlowControl, FlowInfo] {
   return [flows, found];
 }
 
-function action(
-  name: string,
+function action<Name extends string>(
+  name: Name,
   summary: string,
   act: (flows: FlowControl, flow: FlowInfo) => Promise<number>,
-): ApiRoute {
+) {
   return route({
     method: 'post',
     path: `/flows/{name}/${name}`,
@@ -168,7 +180,7 @@ function action(
   });
 }
 
-export const flowRoutes: readonly ApiRoute[] = [
+export const flowRoutes = [
   route({
     method: 'get',
     path: '/flows',
@@ -189,7 +201,11 @@ export const flowRoutes: readonly ApiRoute[] = [
     path: '/remotes',
     summary: 'The names of the remotes that flows can use. Only the configuration defines them.',
     scope: 'read',
-    answer: z.object({ items: z.array(z.object({ name: z.string(), scheme: z.string() })) }),
+    answer: z.object({
+      items: z.array(
+        z.object({ name: z.string(), scheme: z.string().describe('The scheme of its URL.') }),
+      ),
+    }),
     run: (_, { settings }) => ({ items: settings?.remotes() ?? [] }),
   }),
   route({
@@ -267,7 +283,9 @@ export const flowRoutes: readonly ApiRoute[] = [
     scope: 'read',
     answer: flow.extend({
       ...storedShape,
-      samples: z.array(z.object({ atMs: z.int(), perSecond: z.int(), waitingMessages: z.int() })),
+      samples: z
+        .array(z.object({ atMs: z.int(), perSecond: z.int(), waitingMessages: z.int() }))
+        .describe('One for each second, the oldest first.'),
     }),
     async run(input, system) {
       const { name } = input.params;
@@ -284,8 +302,10 @@ export const flowRoutes: readonly ApiRoute[] = [
     scope: 'write',
     answer: z.object({
       warning: text.describe('Why the session at the remote could not be ended.'),
+      changes: settingOutcome.shape.changes.optional(),
     }),
     query: dryRunQuery,
+    conditions: ['If-Match'],
     async run(input, system) {
       const { name } = input.params;
       const setting = { kind: 'flows', name };
@@ -381,7 +401,9 @@ export const flowRoutes: readonly ApiRoute[] = [
       limit: z.coerce.number().int().min(1).max(1000).default(100),
     }),
     answer: z.object({
-      items: z.array(z.object({ flow: z.string(), ...failedMessage.shape })),
+      items: z.array(
+        z.object({ flow: z.string().describe('The name of the flow.'), ...failedMessage.shape }),
+      ),
     }),
     async run({ query }, system) {
       const flows = flowsOf(system);

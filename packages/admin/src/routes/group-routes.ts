@@ -1,14 +1,14 @@
 /** Routes that show shared subscriptions and their members. */
 import { z } from 'zod';
 import { Problem } from '../http/problem.ts';
-import { type ApiRoute, route } from '../http/route.ts';
+import { route } from '../http/route.ts';
 import { home } from './home-field.ts';
 import { pageOf, pageQuery } from './paging.ts';
 
 const count = z.int().min(0);
 const filter = z.string().describe('As `$share/name/filter`.');
 
-export const groupRoutes: readonly ApiRoute[] = [
+export const groupRoutes = [
   route({
     method: 'get',
     path: '/groups',
@@ -18,8 +18,8 @@ export const groupRoutes: readonly ApiRoute[] = [
     answer: pageOf(
       z.object({
         filter,
-        members: count,
-        membersConnected: count,
+        members: count.describe('The number of members.'),
+        membersConnected: count.describe('The connected members.'),
         load: count.describe('Messages of QoS 1 and 2 that members have not acknowledged.'),
       }),
     ),

@@ -1,7 +1,9 @@
-/** The schema of the field `home` in answers. */
+/** The schemas of the fields that responses gain with several homes. */
 import { z } from 'zod';
 
-export const home: z.ZodOptional<z.ZodInt> = z
-  .int()
+export const home = z.int().optional().describe('With several homes: the home concerned.');
+
+export const missingHomes = z
+  .array(z.int())
   .optional()
-  .describe('With several homes: the home concerned.');
+  .describe('The homes that gave no answer, so the result is incomplete.');

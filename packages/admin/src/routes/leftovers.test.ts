@@ -14,6 +14,9 @@ test('an offline client with a random identifier is a leftover while its program
   const records = [earlier, ...missing].map(clientId => ({
     clientId,
     username: null,
+    sinceMs: null,
+    reason: null,
+    hasSession: true,
     address: connection!.remoteAddress,
   }));
   t.mock.method(

@@ -5,12 +5,12 @@ import type { MeAnswer } from '../broker-answers.ts';
 import { type Caller, cookieName, isSameOrigin } from '../http/access.ts';
 import { clientIdPrefix } from '../http/mqtt-endpoint.ts';
 import { Problem } from '../http/problem.ts';
-import { type ApiRoute, route } from '../http/route.ts';
+import { route } from '../http/route.ts';
 import { scopes } from '../http/scope.ts';
 
 const me = z.object({
   name: z.string(),
-  scopes: z.array(z.enum(scopes)),
+  scopes: z.array(z.enum(scopes)).describe('What the caller may do.'),
   expiresAt: z.iso.datetime().nullable().describe('Null: never.'),
   isProxied: z.boolean().optional().describe('True if a proxy has signed the caller in.'),
   clientIdPrefix: z
@@ -26,7 +26,7 @@ function described({ name, scopes, expiresAtMs, isProxied }: Caller): MeAnswer {
 /** Cookie flags: hidden from scripts, and not sent with cross-site requests. */
 const guarded = { path: '/', httpOnly: true, sameSite: 'Strict' } as const;
 
-export const loginRoutes: readonly ApiRoute[] = [
+export const loginRoutes = [
   route({
     method: 'post',
     path: '/login',

@@ -6,7 +6,7 @@ import type { DrainAnswer } from '../broker-answers.ts';
 import type { ClusterControl } from '../cluster-view.ts';
 import { withNotify } from '../configuration.ts';
 import { Problem } from '../http/problem.ts';
-import { type ApiRoute, route } from '../http/route.ts';
+import { route } from '../http/route.ts';
 import { done } from './done.ts';
 
 const node = z.string().min(1).max(63).optional().describe('Required in a cluster.');
@@ -52,7 +52,7 @@ async function withoutNode({ cluster }: AdminSystem, change: () => void): Promis
   change();
 }
 
-export const maintenanceRoutes: readonly ApiRoute[] = [
+export const maintenanceRoutes = [
   route({
     method: 'get',
     path: '/drain',

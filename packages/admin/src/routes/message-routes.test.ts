@@ -116,3 +116,45 @@ test('a removal copies its messages without a search of all homes', async t => {
   const { copies } = await json(await call('/api/v1/retained/remove', post({ topics: ['lamp'] })));
   deepEqual([copies[0].properties, search.mock.callCount()], [{ contentType: 'text/plain' }, 0]);
 });
+
+test('POST /messages carries every property of MQTT 5, and names an invalid one', async t => {
+  const { broker, call } = await adminBench(t);
+  const properties = {
+    payloadFormatIndicator: 1,
+    messageExpiryInterval: 600,
+    contentType: 'text/plain',
+    responseTopic: 'replies/1',
+    correlationData: 'AP8=',
+    userProperties: [
+      ['by', 'anna'],
+      ['by', 'ben'],
+    ],
+  };
+  for (const qos of [0, 1]) {
+    await call(
+      '/api/v1/messages',
+      post({ topic: `${qos}`, payload: 'x', qos, retain: true, properties }),
+    );
+    const kept = broker.inspector.retainedProperties(`${qos}`)!;
+    const correlationData = Buffer.from(kept.correlationData!).toString('base64');
+    deepEqual(JSON.parse(JSON.stringify({ ...kept, correlationData })), properties);
+  }
+  for (const wrong of [
+    { responseTopic: 'a/#' },
+    { contentType: 'a\0' },
+    { userProperties: [['a', 'ä'.repeat(40_000)]] },
+    { correlationData: Buffer.alloc(65_536).toString('base64') },
+    { messageExpiryInterval: -1 },
+    { topicAlias: 1 },
+    { payloadFormatIndicator: 1 },
+  ]) {
+    const { status, detail } = await json(
+      await call(
+        '/api/v1/messages',
+        post({ topic: 'a', payloadBase64: '/w==', properties: wrong }),
+      ),
+    );
+    equal(status, 400);
+    match(detail, new RegExp(Object.keys(wrong)[0]));
+  }
+});

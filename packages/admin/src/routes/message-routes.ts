@@ -1,5 +1,6 @@
 /** Routes for retained messages and for publishing. */
 
+import { isUtf8 } from 'node:buffer';
 import type { Broker, Inspector, RetainedInfo, RetainedLevel } from '@godwit/broker';
 import { fitsTopicLimits, homeOf, isReserved } from '@godwit/broker/internal';
 import { isValidTopicName, parseTopicFilter } from '@godwit/protocol';
@@ -7,8 +8,9 @@ import { z } from 'zod';
 import type { AdminSystem } from '../admin-system.ts';
 import type { RetainedSummary, TopicLevel } from '../broker-answers.ts';
 import { Problem } from '../http/problem.ts';
-import { type ApiRoute, route } from '../http/route.ts';
+import { route } from '../http/route.ts';
 import { payloadContains, topicSearch } from '../wording/search.ts';
+import { decodedProperties, messageProperties } from './fields/message-properties.ts';
 import { home } from './home-field.ts';
 import { pageOf, pageQuery } from './paging.ts';
 
@@ -76,7 +78,7 @@ export function checkedTopic(topic: string): string {
   throw new Problem(400, 'topic: expected 1 to 65,535 bytes without U+0000, + and #');
 }
 
-export const messageRoutes: readonly ApiRoute[] = [
+export const messageRoutes = [
   route({
     method: 'get',
     path: '/retained',
@@ -154,7 +156,7 @@ export const messageRoutes: readonly ApiRoute[] = [
           .describe('Of the topic that ends here; null when it has none.'),
         below: z.int().describe('Topics further down that have one, counted to 1,000.'),
         only: summary
-          .extend({ previewBase64: z.base64() })
+          .extend({ previewBase64: z.base64().describe('The first 256 bytes of the payload.') })
           .nullish()
           .describe('With `leaves`: the message further down, if there is exactly one.'),
       }),
@@ -206,12 +208,16 @@ export const messageRoutes: readonly ApiRoute[] = [
     scope: 'write',
     body: z.strictObject({
       topic,
-      payload: z.string().optional().describe('Text; or else:'),
+      payload: z
+        .string()
+        .optional()
+        .describe('The payload as text. Give either this or `payloadBase64`.'),
       payloadBase64: z.base64().optional(),
       qos: z.union([z.literal(0), z.literal(1), z.literal(2)]).default(0),
       retain: z.boolean().default(false),
+      properties: messageProperties.optional(),
     }),
-    answer: z.object({ isWanted: z.boolean().describe('Some session gets it.') }),
+    answer: z.object({ home, isWanted: z.boolean().describe('Some session gets it.') }),
     async run({ body, note }, { broker }) {
       const { payload, payloadBase64, qos, retain } = body;
       note({ topic: body.topic, qos, retain });
@@ -223,13 +229,20 @@ export const messageRoutes: readonly ApiRoute[] = [
       note({ payloadBytes: bytes.length });
       if (retain && !broker.features.retain) throw new Problem(409, 'retain is switched off');
       const topic = checkedTopic(body.topic);
+      const properties = decodedProperties(body.properties);
+      if (properties.payloadFormatIndicator === 1 && !isUtf8(bytes))
+        throw new Problem(400, 'payloadFormatIndicator is 1, but the payload is not UTF-8');
       const mismatch = broker.schemaRefusal(topic, bytes, retain);
       if (mismatch !== null) throw new Problem(400, `the payload does not match the ${mismatch}`);
       // `publishDurably` applies the clients' limits on topics, which do not bind this API.
       if (qos > 0 && fitsTopicLimits(topic, broker.limits)) {
-        return { isWanted: await publishDurably(broker, [{ topic, payload: bytes, qos, retain }]) };
+        return {
+          isWanted: await publishDurably(broker, [
+            { topic, payload: bytes, qos, retain, properties },
+          ]),
+        };
       }
-      const isWanted = publishAtOnce(broker, topic, bytes, { qos, retain });
+      const isWanted = publishAtOnce(broker, topic, bytes, { qos, retain, properties });
       // An empty list waits for everything that was published before.
       if (qos > 0) await broker.publishDurably([]);
       return { isWanted };

@@ -1,7 +1,7 @@
 /** The route that lists the clients that are away. */
 
 import { z } from 'zod';
-import { type ApiRoute, route } from '../http/route.ts';
+import { route } from '../http/route.ts';
 import { home } from './home-field.ts';
 import { connectedPrograms, programOf } from './leftovers.ts';
 import { pageQuery } from './paging.ts';
@@ -9,7 +9,7 @@ import { pageQuery } from './paging.ts';
 /** Sorting holds the requested page and all earlier ones. */
 const offsetMax = 100_000;
 
-export const offlineRoute: ApiRoute = route({
+export const offlineRoute = route({
   method: 'get',
   path: '/offline-clients',
   summary:
@@ -39,7 +39,7 @@ export const offlineRoute: ApiRoute = route({
         address: z.string().nullable(),
         sinceMs: z.number().nullable().describe('When it left; null if that is not known.'),
         reason: z.string().nullable(),
-        hasSession: z.boolean(),
+        hasSession: z.boolean().describe('Whether the broker still keeps its session.'),
       }),
     ),
     next: z.int().nullable(),

@@ -1,11 +1,7 @@
 /** The schemas of lists that come in pages. */
 import { z } from 'zod';
 
-export const pageQuery: {
-  readonly limit: z.ZodDefault<z.ZodCoercedNumber>;
-  readonly offset: z.ZodDefault<z.ZodCoercedNumber>;
-  readonly cursor: z.ZodOptional<z.ZodString>;
-} = {
+export const pageQuery = {
   limit: z.coerce.number().int().min(1).max(1000).default(100).describe('Items of a page.'),
   offset: z.coerce
     .number()
@@ -21,19 +17,18 @@ export const pageQuery: {
     .describe('To read a long list: `start`, then `cursor` of the previous page.'),
 };
 
-export const nextCursor: z.ZodOptional<z.ZodNullable<z.ZodString>> = z
+export const nextCursor = z
   .string()
   .nullable()
   .optional()
   .describe('If the request has a cursor: that of the next page; null after the last.');
 
 /** The schema of a page. */
-export function pageOf<Item>(
-  item: z.ZodType<Item>,
-): z.ZodType<{ items: Item[]; next: number | null }> {
+export function pageOf<Item extends z.ZodType>(item: Item) {
   return z.object({
     items: z.array(item),
     next: z.int().nullable().describe('`offset` of the next page; null after the last.'),
     cursor: nextCursor,
+    total: z.int().optional().describe('The items in all pages, if they were counted.'),
   });
 }

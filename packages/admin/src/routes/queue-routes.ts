@@ -1,27 +1,29 @@
 /** Listing work queues, and handling their waiting jobs and dead letters. */
+
+import type { QueueInfo } from '@godwit/broker';
 import { queueKeys } from '@godwit/broker/stream-keys';
 import { z } from 'zod';
 import { Problem } from '../http/problem.ts';
 import { type ApiRoute, route } from '../http/route.ts';
 import { done } from './done.ts';
+import { nextCursor, shownMessage, storedMessageShape } from './fields/stored-message.ts';
 import {
   definitionRoutes,
   named,
   settingsShape,
   withOrigin,
 } from './settings/definition-routes.ts';
-import { nextCursor, shownMessage, storedMessageShape } from './stored-message.ts';
 
 const queue = z.object({
   name: z.string(),
   state: z.enum(['active', 'gone']).describe('`gone`: no longer defined; its jobs are kept.'),
   isStored: z.boolean().describe('It was defined through the API, not in the file.'),
-  ...settingsShape(queueKeys),
+  ...settingsShape<Pick<QueueInfo, keyof typeof queueKeys>>(queueKeys),
   waitingMessages: z.int().describe('Jobs that are neither done nor dead.'),
   inflightMessages: z.int().describe('The waiting jobs that a worker has.'),
   bytes: z.int(),
   oldestAtMs: z.int().nullable(),
-  workers: z.int(),
+  workers: z.int().describe('The connected workers.'),
   isBlocked: z.boolean().optional().describe('It waits for its oldest unfinished job.'),
   isFailing: z.boolean().optional().describe('Most recent jobs have failed.'),
   isStalled: z.boolean().optional().describe('Jobs wait, and no worker answers in time.'),
@@ -39,7 +41,7 @@ const queue = z.object({
 const deadLetter = z.object({
   ...storedMessageShape,
   reason: z.string(),
-  attempts: z.int(),
+  attempts: z.int().describe('Its failed attempts.'),
   arrivedAtMs: z.int().describe('When the job entered the queue; `atMs` is when it died.'),
 });
 
@@ -70,12 +72,12 @@ function pageWanted({ limit, cursor, offset }: z.infer<typeof pageQuery>): {
 }
 
 /** An action on one job or dead letter. */
-function single(
-  method: ApiRoute['method'],
-  path: string,
+function single<Method extends ApiRoute['method'], Path extends string>(
+  method: Method,
+  path: Path,
   summary: string,
   [call, noun]: readonly ['retry' | 'retryJob' | 'purge' | 'clearDeadLetters', string],
-): ApiRoute {
+) {
   return route({
     method,
     path: `/queues/{name}/${path}`,
@@ -92,12 +94,12 @@ function single(
   });
 }
 
-function action(
-  method: ApiRoute['method'],
-  path: string,
+function action<Method extends ApiRoute['method'], Path extends string>(
+  method: Method,
+  path: Path,
   summary: string,
   call: 'retry' | 'purge' | 'clearDeadLetters',
-): ApiRoute {
+) {
   return route({
     method,
     path: `/queues/{name}/${path}`,
@@ -110,7 +112,7 @@ function action(
   });
 }
 
-export const queueRoutes: readonly ApiRoute[] = [
+export const queueRoutes = [
   route({
     method: 'get',
     path: '/queues',

@@ -1,7 +1,8 @@
 /** Routes that remove chosen retained messages and put them back. The caller keeps the copies. */
 import type { Broker, RetainedInfo } from '@godwit/broker';
 import { z } from 'zod';
-import { type ApiRoute, route } from '../http/route.ts';
+import { route } from '../http/route.ts';
+import { decodedProperties, lastingProperties } from './fields/message-properties.ts';
 import { checkedTopic, isListedHere, publishAtOnce } from './message-routes.ts';
 
 const topicsMax = 1000;
@@ -14,20 +15,11 @@ const copy = z.strictObject({
   payloadBase64: z.base64().min(1),
   qos: z.literal([0, 1, 2]),
   expiresAtMs: z.number().min(0).describe('Wall time; 0: never.'),
-  properties: z.object({
-    payloadFormatIndicator: z.literal([0, 1]).optional(),
-    contentType: text.optional(),
-    responseTopic: text.optional(),
-    correlationData: z.base64().optional(),
-    userProperties: z
-      .array(z.tuple([text, text]).readonly())
-      .readonly()
-      .optional(),
-  }),
+  properties: z.object(lastingProperties),
 });
 type Copy = z.infer<typeof copy>;
 
-export const retainedUndoRoutes: readonly ApiRoute[] = [
+export const retainedUndoRoutes = [
   route({
     method: 'post',
     path: '/retained/remove',
@@ -63,10 +55,17 @@ export const retainedUndoRoutes: readonly ApiRoute[] = [
       'Publishes the copies of removed messages, unless they have expired or their topic has a new retained message.',
     scope: 'write',
     bulk: 'json',
-    body: z.strictObject({ copies: z.array(copy).max(topicsMax) }),
+    body: z.strictObject({
+      copies: z
+        .array(copy)
+        .max(topicsMax)
+        .describe('The copies that `POST /retained/remove` has returned.'),
+    }),
     answer: z.object({
-      restored: z.int(),
-      refused: z.array(z.object({ topic: text, reason: z.string() })),
+      restored: z.int().describe('The number of restored messages.'),
+      refused: z
+        .array(z.object({ topic: text, reason: z.string() }))
+        .describe('The copies that could not be published.'),
     }),
     async run({ body: { copies }, note }, { broker, clock }) {
       note({
@@ -104,10 +103,8 @@ function copyOf({ inspector }: Broker, { topic, payload, qos, expiresAtMs }: Ret
 /** @returns why the broker has refused the message; null if it is retained again */
 async function restore(broker: Broker, kept: Copy, nowMs: number): Promise<string | null> {
   const { topic, qos, expiresAtMs } = kept;
-  const { correlationData: data } = kept.properties;
   const properties = {
-    ...kept.properties,
-    correlationData: data === undefined ? undefined : Buffer.from(data, 'base64'),
+    ...decodedProperties(kept.properties),
     messageExpiryInterval: expiresAtMs === 0 ? undefined : Math.ceil((expiresAtMs - nowMs) / 1000),
   };
   const payload = Buffer.from(kept.payloadBase64, 'base64');

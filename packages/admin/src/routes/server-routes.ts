@@ -2,7 +2,7 @@
 
 import { z } from 'zod';
 import type { MetricAnswer, StatusAnswer } from '../broker-answers.ts';
-import { type ApiRoute, route } from '../http/route.ts';
+import { route } from '../http/route.ts';
 import { measuredAlarms } from '../metrics/alarm-metrics.ts';
 import { measure } from '../metrics/measure.ts';
 import type { Measurement } from '../metrics/metric.ts';
@@ -13,20 +13,28 @@ import { searchAudit } from './search-audit.ts';
 
 const metric = z.object({
   name: z.string(),
-  type: z.enum(['counter', 'gauge', 'histogram']),
-  help: z.string(),
+  type: z.enum(['counter', 'gauge', 'histogram']).describe('The type in Prometheus.'),
+  help: z.string().describe('What the metric measures.'),
   values: z
-    .array(z.object({ labels: z.record(z.string(), z.string()), value: z.number() }))
+    .array(
+      z.object({
+        labels: z.record(z.string(), z.string()).describe('The labels of the series.'),
+        value: z.number(),
+      }),
+    )
     .describe('One without labels, or one for each reason, version, …; of a histogram none.'),
   histogram: z
     .object({
       count: z.int(),
-      sum: z.number(),
+      sum: z.number().describe('The sum of all observations.'),
       buckets: z
-        .array(z.object({ upTo: z.number(), count: z.int() }))
+        .array(
+          z.object({ upTo: z.number().describe('The upper bound of the bucket.'), count: z.int() }),
+        )
         .describe('Each without those below it; what is above the last is in `count` only.'),
     })
-    .nullable(),
+    .nullable()
+    .describe('Null for the other types.'),
 });
 
 /** A measurement as `GET /metrics` reports it. */
@@ -38,7 +46,7 @@ export function shownMetric({ info: { name, type, help }, values }: Measurement)
   return { ...info, values: [], histogram: { count, sum, buckets } };
 }
 
-export const serverRoutes: readonly ApiRoute[] = [
+export const serverRoutes = [
   route({
     method: 'get',
     path: '/status',
@@ -46,25 +54,30 @@ export const serverRoutes: readonly ApiRoute[] = [
     scope: 'read',
     answer: z.object({
       version: z.string(),
-      phase: z.enum(['starting', 'running', 'closing']),
+      phase: z
+        .enum(['starting', 'running', 'closing'])
+        .describe('Whether the server serves clients yet.'),
       storage: z
         .enum(['ready', 'full', 'stalled', 'failed'])
         .nullable()
         .describe('Null without a data directory.'),
-      uptimeSeconds: z.number(),
-      listeners: z.array(z.string()),
+      uptimeSeconds: z.number().describe('The time since the start.'),
+      listeners: z.array(z.string()).describe('The URLs for clients.'),
       nativeTcp: z
         .boolean()
         .describe('Whether a listener has the driver `native`, by its configuration or by itself.'),
       homes: z.int().optional().describe('The number of homes, if there are several.'),
       memory: z
         .object({
-          budgetBytes: z.number(),
-          fixedBytes: z.number(),
-          poolBytes: z.number(),
-          cacheBytes: z.number(),
-          holders: z.record(z.string(), z.number()),
-          heapOption: z.string().optional(),
+          budgetBytes: z.number().describe('The whole budget.'),
+          fixedBytes: z.number().describe('The memory for code and threads.'),
+          poolBytes: z.number().describe('The memory that all holders share.'),
+          cacheBytes: z.number().describe('The size of the caches.'),
+          holders: z.record(z.string(), z.number()).describe('Bytes by kind of data.'),
+          heapOption: z
+            .string()
+            .optional()
+            .describe('The option that Node needs, while its heap is too small.'),
         })
         .optional()
         .describe(
@@ -77,9 +90,12 @@ export const serverRoutes: readonly ApiRoute[] = [
             name: z.string(),
             bytes: z.number(),
             count: z.int(),
-            longestQueue: z.int().optional(),
+            longestQueue: z
+              .int()
+              .optional()
+              .describe('The messages in the longest queue of a user’s sessions.'),
             description: z.string(),
-            command: z.string().nullable(),
+            command: z.string().nullable().describe('The command line that frees the memory.'),
           }),
         )
         .optional()
@@ -145,9 +161,11 @@ export const serverRoutes: readonly ApiRoute[] = [
         address: z.string(),
         claimedAddress: z.string().optional().describe('What a proxy’s header says; not verified.'),
         method: z.string().describe('Or `PUBLISH` over MQTT, or `RELOAD` for changed files.'),
-        path: z.string(),
-        status: z.int(),
-        details: z.record(z.string(), z.unknown()),
+        path: z.string().describe('The path of the request.'),
+        status: z.int().describe('The HTTP status.'),
+        details: z
+          .record(z.string(), z.unknown())
+          .describe('The request’s parameters, without secrets.'),
         changes: z
           .array(
             z.object({

@@ -2,40 +2,57 @@
 
 import { z } from 'zod';
 import type { EventSource } from '../http/events.ts';
-import { type ApiRoute, route } from '../http/route.ts';
+import { route } from '../http/route.ts';
+import type { Sample } from '../stats/sampler.ts';
 import type { Stats } from '../stats/stats.ts';
-import { alarmAnswer, recordedAlarmAnswer } from './alarm-answer.ts';
+import { alarmAnswer, recordedAlarmAnswer } from './fields/alarm-answer.ts';
+import { missingHomes } from './home-field.ts';
 import { pageOf, pageQuery } from './paging.ts';
 
 const numbers = z.record(z.string(), z.number());
 const percentiles = z
-  .object({ p50: z.number(), p95: z.number(), p99: z.number() })
+  .object({
+    p50: z.number().describe('The median.'),
+    p95: z.number().describe('The 95th percentile.'),
+    p99: z.number().describe('The 99th percentile.'),
+  })
   .nullable()
   .describe('Milliseconds; null where nothing happened.');
 
-const sample = z.object({
+export const sample = z.object({
   atMs: z.int().describe('Wall time.'),
-  now: numbers,
-  perSecond: numbers,
-  latencyMs: z.object({
-    delivery: percentiles,
-    storage: percentiles,
-    connect: percentiles,
-  }),
+  now: numbers.describe(
+    '`connectionsOpen`, `sessions`, `subscriptions`, `retainedMessages`, `queuedMessages` and `queuedBytes`.',
+  ),
+  perSecond: numbers.describe(
+    '`connectionsAccepted`, `messagesReceived`, `messagesSent`, `messagesDropped`, `bytesReceived` and `bytesSent`.',
+  ),
+  latencyMs: z
+    .object({
+      delivery: percentiles,
+      storage: percentiles,
+      connect: percentiles,
+    })
+    .describe('The times of deliveries, writes and logins.'),
   loopDelayMs: percentiles,
   bounds: numbers.describe('Bounds that were hit, and how often.'),
   totals: z
-    .object({ queuedMessages: z.int(), inflightMessages: z.int(), outboundBytes: z.int() })
+    .object({
+      queuedMessages: z.int(),
+      inflightMessages: z.int(),
+      outboundBytes: z.int().describe('Bytes that clients have not read yet.'),
+    })
     .nullable()
     .describe('Over all sessions, those on disk too; null where nobody watched the stream.'),
-});
+  missingHomes,
+}) as z.ZodType as z.ZodType<Sample>;
 
 /** Streams one sample of the statistics per second. */
 export function statsEvents(stats: Stats): EventSource {
   return send => stats.watch(sample => send('stats', sample));
 }
 
-export const statsRoutes: readonly ApiRoute[] = [
+export const statsRoutes = [
   route({
     method: 'get',
     path: '/stats',
@@ -52,7 +69,7 @@ export const statsRoutes: readonly ApiRoute[] = [
     answer: z.object({
       items: z.array(
         z.object({
-          home: z.int(),
+          home: z.int().describe('The number of the home.'),
           isUp: z
             .boolean()
             .describe('False: the home does not answer, and the other fields are absent.'),
@@ -62,7 +79,7 @@ export const statsRoutes: readonly ApiRoute[] = [
             .int()
             .optional()
             .describe('Messages that other homes have not confirmed yet.'),
-          sample: sample.optional(),
+          sample: sample.optional().describe('The last second.'),
         }),
       ),
     }),

@@ -4,15 +4,15 @@ import { streamKeys } from '@godwit/broker/stream-keys';
 import { topicMatchesFilter } from '@godwit/protocol';
 import { z } from 'zod';
 import { Problem } from '../http/problem.ts';
-import { type ApiRoute, route } from '../http/route.ts';
+import { route } from '../http/route.ts';
 import { done } from './done.ts';
+import { nextCursor, shownMessage, storedMessageShape } from './fields/stored-message.ts';
 import {
   definitionRoutes,
   named,
   settingsShape,
   withOrigin,
 } from './settings/definition-routes.ts';
-import { nextCursor, shownMessage, storedMessageShape } from './stored-message.ts';
 
 const topic = z.string().min(1).max(65_535);
 const place = z.string().max(64).optional();
@@ -28,10 +28,10 @@ const stream = z.object({
   name: z.string(),
   state: z.enum(['active', 'gone']).describe('`gone`: no longer defined; its messages are kept.'),
   isStored: z.boolean().describe('It was defined through the API, not in the file.'),
-  ...settingsShape(streamKeys),
+  ...settingsShape<Pick<StreamInfo, keyof typeof streamKeys>>(streamKeys),
   messages: z.int(),
   bytes: z.int(),
-  firstOffset: z.int(),
+  firstOffset: z.int().describe('The offset of the oldest message.'),
   lastOffset: z.int(),
   oldestAtMs: z.int().nullable(),
   readers: z.int().describe('Connected subscribers.'),
@@ -44,15 +44,15 @@ const stream = z.object({
 const point = z.object({
   atMs: z.int().describe('The start of the step.'),
   count: z.int(),
-  min: z.number(),
-  minAtMs: z.int(),
-  max: z.number(),
-  maxAtMs: z.int(),
-  last: z.number(),
+  min: z.number().describe('The lowest value.'),
+  minAtMs: z.int().describe('The time of the lowest value.'),
+  max: z.number().describe('The highest value.'),
+  maxAtMs: z.int().describe('The time of the highest value.'),
+  last: z.number().describe('The last value of the step.'),
   lastOffset: z.int(),
 });
 
-export const streamRoutes: readonly ApiRoute[] = [
+export const streamRoutes = [
   route({
     method: 'get',
     path: '/streams',
@@ -104,9 +104,9 @@ export const streamRoutes: readonly ApiRoute[] = [
         .describe('A dotted path into JSON; by default the payload, or its first numeric field.'),
     }),
     answer: z.object({
-      fromMs: z.int(),
-      toMs: z.int(),
-      stepMs: z.int(),
+      fromMs: z.int().describe('The start of the period.'),
+      toMs: z.int().describe('The end of the period.'),
+      stepMs: z.int().describe('The length of a step.'),
       field: z.string().nullable().describe('Pass it on with the cursor.'),
       fields: z.array(z.string()).describe('Up to 32 numeric fields that the payloads have.'),
       messages: z.int().describe("The topic's messages, with or without a value."),
@@ -122,7 +122,10 @@ export const streamRoutes: readonly ApiRoute[] = [
     path: '/flows/{name}/replay',
     summary: "Queues a page of a stream's messages for a flow, with their original times.",
     scope: 'write',
-    body: z.strictObject({ stream: z.string().max(64), ...range }),
+    body: z.strictObject({
+      stream: z.string().max(64).describe('The name of the stream.'),
+      ...range,
+    }),
     answer: z.object({
       count: z.int(),
       next: nextCursor,

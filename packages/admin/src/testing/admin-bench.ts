@@ -4,6 +4,7 @@ import { Broker, type Hooks } from '@godwit/broker';
 import { systemClock } from '@godwit/runtime';
 import { onRealTime, RawClient } from '@godwit/testkit';
 import { Fixture } from '@godwit/testkit/fixture';
+import { checkedFetch } from '@godwit/testkit/internal';
 import { MemoryNetwork } from '@godwit/transport';
 import { type AdminOptions, AdminServer } from '../admin-server.ts';
 import type { AdminSystem } from '../admin-system.ts';
@@ -71,7 +72,7 @@ export async function adminBench(
       await client.connect({ clientId, properties: { sessionExpiryInterval: 60 } });
       return client;
     },
-    call: (path, init) => fetch(`${admin.url}${path}`, init),
+    call: (path, init) => checkedFetch(`${admin.url}${path}`, init),
   };
 }
 

@@ -36,18 +36,18 @@ export function addChanges(parser: Command, choose: (run: () => Promise<number>)
 
 async function spread(api: AdminClient, command: Command): Promise<string> {
   const { rate, silent } = command.opts();
-  await api.call('POST', '/cluster/spread', {}, { rate, notify: silent ? false : undefined });
+  await api.call('post /cluster/spread', { body: { rate, notify: silent ? false : undefined } });
   await followDrain(api);
   return 'done; "godwit ctl drains" shows where the clients reconnect';
 }
 
 async function forget(api: AdminClient, { args: [node] }: Command): Promise<string> {
-  await api.call('DELETE', `/cluster/nodes/${encodeURIComponent(node)}`);
+  await api.call('delete /cluster/nodes/{name}', { params: { name: node } });
   return `node ${node} is forgotten`;
 }
 
 async function upgrade(api: AdminClient): Promise<string> {
-  const { before, after } = (await api.call('POST', '/cluster/upgrade')) as Record<string, number>;
+  const { before, after } = await api.call('post /cluster/upgrade');
   return before === after
     ? `nothing to do: data format ${after} is already allowed`
     : `data format ${after} is allowed now; do not go back to a version that only knows ${before}`;

@@ -15,7 +15,7 @@ const refusalsMax = 3;
 export async function setHomes(api: AdminClient, command: Command): Promise<string> {
   const count: number = command.processedArgs[0];
   const wanted = count === 1 ? '1 home' : `${count} homes`;
-  await api.call('PUT', '/cluster/homes', {}, { count });
+  await api.call('put /cluster/homes', { body: { count } });
   const hint = '"godwit cluster status" shows the progress';
   if (command.opts().detach) return `the cluster is changing to ${wanted}; ${hint}`;
   let failures = 0;
@@ -24,7 +24,7 @@ export async function setHomes(api: AdminClient, command: Command): Promise<stri
   for (;;) {
     await new Promise<void>(resolve => systemClock.after(pollMs, resolve));
     try {
-      const progress = progressOf(await api.poll<ClusterStatus>('/cluster'), count);
+      const progress = progressOf((await api.poll('get /cluster'))!, count);
       if (progress === null) return `the cluster has ${wanted}`;
       if (progress !== shown) process.stderr.write(`${progress}\n`);
       shown = progress;

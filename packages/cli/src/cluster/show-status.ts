@@ -29,7 +29,7 @@ async function askApi(flags: StatusFlags): Promise<ClusterStatus> {
 }
 
 export async function statusAt(api: AdminClient): Promise<ClusterStatus> {
-  const answer = await api.poll<ClusterStatus | null>('/cluster');
+  const answer = await api.poll('get /cluster');
   if (answer !== null) return answer;
   const alone = 'after "init" it serves alone until two more machines have joined';
   throw new Error(`the server at ${api.origin} is not part of a cluster; ${alone}`);

@@ -22,7 +22,8 @@ async function ctl(
   answers: Record<string, object>,
   values = {},
 ): Promise<string> {
-  const call = async (_method: string, path: string) => {
+  const call = async (route: string) => {
+    const path = route.split(' ')[1].replace(/\{\w+\}/, 'pump');
     if (answers[path] instanceof Error) throw answers[path];
     if (!answers[path] && /pump|message/.test(path)) throw new ApiError(404, 'not found');
     return answers[path] ?? { items: [] };
@@ -38,7 +39,9 @@ async function ctl(
     output += text;
     return true;
   });
-  await command.run({ call } as AdminClient, ['pump'], values).finally(() => mock.restore());
+  await command
+    .run({ call } as unknown as AdminClient, ['pump'], values)
+    .finally(() => mock.restore());
   return output;
 }
 

@@ -5,8 +5,8 @@ import { integer } from '../arguments/numbers.ts';
 import type { CliCommand } from '../cli-command.ts';
 import { type AdminAccess, addAccessOptions } from '../ctl/admin-access.ts';
 import { AdminClient } from '../ctl/admin-client.ts';
-import type { Row } from '../ctl/table.ts';
-import { type Alarm, topLine, topScreen } from '../ctl/top-view.ts';
+import { userInput } from '../ctl/ctl-command.ts';
+import { topLine, topScreen } from '../ctl/top-view.ts';
 import { ExitCode } from '../exit-code.ts';
 import { onStopSignals } from '../stop-signals.ts';
 
@@ -42,9 +42,9 @@ async function top({ interval, count, sort, ...access }: Values): Promise<number
   const stop = (): void => stopping.abort();
   const ignoreSignals = onStopSignals(stop, stop);
   try {
-    const samples = [...(await itemsOf<Sample>(api, '/stats'))];
+    const samples = [...(await api.call('get /stats')).items];
     let seen = 0;
-    for await (const sample of api.events('/stats/live', {}, signal)) {
+    for await (const sample of api.events('get /stats/live', {}, signal)) {
       samples.push(sample as Sample);
       if (samples.length > samplesMax) samples.shift();
       seen += 1;
@@ -65,25 +65,19 @@ async function top({ interval, count, sort, ...access }: Values): Promise<number
 
 async function screen(api: AdminClient, samples: readonly Sample[], sort: string): Promise<string> {
   const { columns, rows } = process.stdout;
-  const query = { sort, descending: 'true', connected: 'true', limit: `${clientsMax}` };
-  const [alarms, clients] = await Promise.all([
-    itemsOf<Alarm>(api, '/alarms'),
-    itemsOf<Row>(api, '/clients', query),
+  const [{ items: alarms }, { items: clients }] = await Promise.all([
+    api.call('get /alarms'),
+    api.call('get /clients', {
+      query: { sort: userInput(sort), descending: true, connected: true, limit: clientsMax },
+    }),
   ]);
-  const flat = clients.map(({ connection, ...row }) => {
-    const { remoteAddress: address, username, outboundBytes } = (connection ?? {}) as Row;
-    return { ...row, address, username, outboundBytes };
-  });
+  const flat = clients.map(({ connection, ...row }) => ({
+    ...row,
+    ...connection,
+    address: connection?.remoteAddress,
+  }));
   return (
     clear +
     topScreen(`Godwit at ${api.origin}`, { samples, alarms, clients: flat }, { columns, rows })
   );
-}
-
-async function itemsOf<T>(
-  api: AdminClient,
-  path: string,
-  query?: Readonly<Record<string, string>>,
-): Promise<readonly T[]> {
-  return ((await api.call('GET', path, query)) as { readonly items: readonly T[] }).items;
 }

@@ -1,6 +1,5 @@
 /** The `ctl` commands for bans and access rules. */
 
-import type { Explanation } from '@godwit/admin';
 import { UsageError } from '../usage-error.ts';
 import {
   assignments,
@@ -11,13 +10,14 @@ import {
   print,
   repeated,
   say,
+  userInput,
 } from './ctl-command.ts';
 
 export const accessCommands: readonly CtlCommand[] = [
   listing({
     usage: 'bans',
     summary: 'active bans',
-    path: '/bans',
+    route: 'get /bans',
     columns: ['kind', 'value', 'until', 'reason'],
     options: [...paging, option('--search <text>', 'part of the value or the reason')],
     row({ expiresAtMs, ...row }) {
@@ -31,25 +31,27 @@ export const accessCommands: readonly CtlCommand[] = [
     options: [option('--seconds <count>', 'for ever if not given'), option('--reason <text>')],
     async run(api, [kind, value], { seconds, reason }) {
       const time = seconds === undefined ? {} : { seconds: Number(seconds) };
-      await api.call('POST', '/bans', {}, { kind, value, reason, ...time });
+      await api.call('post /bans', {
+        body: { kind: userInput(kind), value, reason: userInput(reason), ...time },
+      });
     },
   },
   {
     usage: 'unban <kind> <value>',
     summary: 'removes a ban',
     async run(api, [kind, value]) {
-      await api.call('DELETE', '/bans', { kind, value });
+      await api.call('delete /bans', { query: { kind: userInput(kind), value } });
     },
   },
   listing({
     usage: 'rules',
     summary: 'access rules, in the order in which they are asked',
-    path: '/rules',
+    route: 'get /rules',
     columns: ['place', 'rule', 'topics', 'about'],
     options: paging,
     row({ isDeny, actions, topics, subject, place }) {
-      const rule = `${isDeny === true ? 'deny' : 'allow'} ${actions}`;
-      const about = Object.entries(subject as object).map(
+      const rule = `${isDeny ? 'deny' : 'allow'} ${actions}`;
+      const about = Object.entries(subject).map(
         ([key, value]) => `${key} ${JSON.stringify(value)}`,
       );
       return { place, rule, topics, about: about.join(', ') || 'everybody' };
@@ -69,13 +71,27 @@ export const accessCommands: readonly CtlCommand[] = [
       option('--retain'),
     ],
     async run(api, [question, topic], values) {
-      const { clientId, username, address, group: groups, qos, retain, json } = values;
+      const { clientId, username, address, listener, qos, json } = values as Record<
+        string,
+        string | undefined
+      >;
       const fault = (text: string): Error => new UsageError(`--attr ${text}: expected name=value`);
-      const attributes = values.attr && assignments(values.attr as string[], fault);
-      const client = { clientId, username, address, groups, attributes, listener: values.listener };
-      const message = { topic, qos: qos && Number(qos), retain };
-      const answer = await api.call('POST', '/explain', {}, { question, ...client, ...message });
-      const { isAllowed, reasonCode, why, steps } = answer as Explanation;
+      const attributes = values.attr ? assignments(values.attr as string[], fault) : undefined;
+      const answer = await api.call('post /explain', {
+        body: {
+          question: userInput(question),
+          clientId,
+          username,
+          address,
+          groups: userInput(values.group),
+          attributes,
+          listener,
+          topic,
+          qos: qos === undefined ? undefined : Number(qos),
+          retain: userInput(values.retain),
+        },
+      });
+      const { isAllowed, reasonCode, why, steps } = answer;
       if (json !== undefined) print(answer);
       else {
         for (const step of steps) say(`${step.authenticator}: ${step.verdict}: ${step.why}`);

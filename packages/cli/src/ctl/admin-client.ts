@@ -1,6 +1,15 @@
 /** The command line's client for the admin HTTP API. */
 
 import type { FieldIssue } from '@godwit/admin';
+import {
+  type ApiAnswer,
+  type ApiArguments,
+  type RequestParts,
+  type RouteName,
+  requestTarget,
+  type StreamName,
+  type StreamQuery,
+} from '@godwit/admin/internal';
 import { sleep, systemClock } from '@godwit/runtime';
 import { promptedPassword } from '../password-prompt.ts';
 import {
@@ -11,15 +20,9 @@ import {
   tokenIn,
 } from './admin-access.ts';
 
-const prefix = '/api/v1';
-
-interface Request {
-  readonly query?: Query;
-  readonly body?: object | undefined;
+interface Request extends RequestParts {
   readonly signal?: AbortSignal | undefined;
 }
-
-export type Query = Readonly<Record<string, string | undefined>>;
 
 /** The API has answered with an error. */
 export class ApiError extends Error {
@@ -71,7 +74,7 @@ export class AdminClient {
   static async endLogin(url: string, cookie: string): Promise<void> {
     const client = new AdminClient(new URL(url));
     client.#useCookie(cookie);
-    await client.call('POST', '/logout');
+    await client.call('post /logout');
   }
 
   private constructor(url: URL) {
@@ -91,7 +94,7 @@ export class AdminClient {
   /** Signs out, if this client signed in for itself. */
   async close(): Promise<void> {
     // A failed logout must not hide the command's result. The login then ends by itself.
-    if (this.#signsOut) await this.call('POST', '/logout').catch(() => {});
+    if (this.#signsOut) await this.call('post /logout').catch(() => {});
   }
 
   /** Uses a remembered login. If that has ended and the password can be had, signs in again. */
@@ -103,12 +106,12 @@ export class AdminClient {
       await this.#signIn(user);
       remember({ ...login, cookie: this.cookie });
     };
-    await this.poll('/me');
+    await this.poll('get /me');
   }
 
   async #signIn(username: string): Promise<void> {
     const body = { username, password: this.#password || (await promptedPassword(false)) };
-    const { headers } = await this.#fetch('POST', `${prefix}/login`, { body });
+    const { headers } = await this.#fetch('post /login', { body });
     this.#password = body.password;
     this.#useCookie((headers.get('set-cookie') ?? '').split(';')[0]);
   }
@@ -119,31 +122,36 @@ export class AdminClient {
   }
 
   /** @returns the API's answer, or undefined if it has no content. Rejects with the API's error. */
-  async call<Answer = unknown>(
-    method: string,
-    path: string,
-    query: Query = {},
-    body?: object,
-  ): Promise<Answer> {
-    const response = await this.#fetch(method, prefix + path, { query, body });
-    return (response.status === 204 ? undefined : await response.json()) as Answer;
+  async call<Name extends RouteName>(
+    name: Name,
+    ...[request]: ApiArguments<Name>
+  ): Promise<ApiAnswer<Name>> {
+    const response = await this.#fetch(name, request as Request);
+    return (response.status === 204 ? undefined : await response.json()) as ApiAnswer<Name>;
   }
 
   /** Reads a route, and signs in again if the login has ended, as it does when the server restarts. */
-  async poll<Answer = unknown>(path: string): Promise<Answer> {
+  async poll<Name extends RouteName & `get ${string}`>(
+    name: Name,
+    ...request: ApiArguments<Name>
+  ): Promise<ApiAnswer<Name>> {
     try {
-      return await this.call('GET', path);
+      return await this.call(name, ...request);
     } catch (error) {
       const hasLoginEnded = error instanceof ApiError && error.status === 401;
       if (!hasLoginEnded || this.#signInAgain === null) throw error;
       await this.#signInAgain();
-      return this.call('GET', path);
+      return this.call(name, ...request);
     }
   }
 
   /** Yields each event's data until the stream ends or `signal` aborts. */
-  async *events(path: string, query: Query = {}, signal?: AbortSignal): AsyncGenerator<object> {
-    const { body } = await this.#fetch('GET', prefix + path, { query, signal });
+  async *events<Name extends StreamName>(
+    name: Name,
+    query?: StreamQuery<Name>,
+    signal?: AbortSignal,
+  ): AsyncGenerator<object> {
+    const { body } = await this.#fetch(name, { query, signal });
     let rest = '';
     for await (const chunk of body!.pipeThrough(new TextDecoderStream())) {
       const blocks = (rest + chunk).split('\n\n');
@@ -156,17 +164,13 @@ export class AdminClient {
   }
 
   async #fetch(
-    method: string,
-    path: string,
+    name: RouteName | StreamName,
     request: Request = {},
     retries = 3,
   ): Promise<Response> {
-    const { query = {}, body, signal } = request;
-    const url = new URL(path, this.#url);
-    for (const [name, value] of Object.entries(query)) {
-      if (value !== undefined) url.searchParams.set(name, value);
-    }
-    const response = await fetch(url, {
+    const { body, signal } = request;
+    const { method, url } = requestTarget(name, request);
+    const response = await fetch(new URL(`/${url}`, this.#url), {
       method,
       ...(signal !== undefined && { signal }),
       headers: {
@@ -185,10 +189,10 @@ export class AdminClient {
     if (response.ok) return response;
     const said = await response.text();
     // A long list or many removals can reach the limit on requests per second.
-    const isLogin = path === `${prefix}/login`;
+    const isLogin = name === 'post /login';
     if (response.status === 429 && !isLogin && retries > 0) {
       await sleep(systemClock, 1000);
-      return this.#fetch(method, path, request, retries - 1);
+      return this.#fetch(name, request, retries - 1);
     }
     const needsLogin = response.status === 401 && !isLogin;
     const advice = needsLogin ? '; run "godwit ctl login", or give --user or --token-file' : '';

@@ -2,19 +2,16 @@
 import { X509Certificate } from 'node:crypto';
 import { mkdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
-import type { Page, UserAnswer, UserRights } from '@godwit/admin';
 import type { Config } from '@godwit/server';
 import { caOf } from '../certificates/own-certificate.ts';
 import { UsageError } from '../usage-error.ts';
 import { type AdminClient, ApiError } from './admin-client.ts';
 import { type CtlCommand, type CtlValues, option, print, say } from './ctl-command.ts';
 import { writeNewFile } from './new-file.ts';
-import { pathSegment } from './path-segment.ts';
 
 /** X.509 allows no longer common name. */
 const nameLengthMax = 64;
 const fingerprintStart = /^[\da-f][\da-f:]{3,}$/i;
-const userPath = (name: string): string => `/users/${pathSegment(name)}`;
 
 export const certificateCommands: readonly CtlCommand[] = [
   {
@@ -41,11 +38,7 @@ export const certificateCommands: readonly CtlCommand[] = [
           `--fingerprint ${query.fingerprint}: expected at least the first four characters of a fingerprint, such as 1C:39, which "godwit ctl users" shows`,
         );
       }
-      const left = (await api.call(
-        'DELETE',
-        `${userPath(name)}/certificates`,
-        query,
-      )) as Page<object>;
+      const left = await api.call('delete /users/{name}/certificates', { params: { name }, query });
       if (json) print(left);
       else
         say(
@@ -81,7 +74,7 @@ async function issue(api: AdminClient, names: readonly string[], values: CtlValu
         validFromMs: validFromDate.getTime(),
         expiresAtMs: validToDate.getTime(),
       };
-      await api.call('POST', `${userPath(name)}/certificates`, {}, issued);
+      await api.call('post /users/{name}/certificates', { params: { name }, body: issued });
       if (values.json) print({ name, cert, key, ...issued });
       else say(`Wrote ${cert} and ${key}, valid until ${validToDate.toISOString().slice(0, 10)}.`);
     } catch (error) {
@@ -101,12 +94,12 @@ async function checkUser(api: AdminClient, name: string): Promise<void> {
       `${shown} cannot be a certificate's name, which has up to ${nameLengthMax} plain characters`,
     );
   }
-  const user = (await api.call('GET', userPath(name)).catch(error => {
+  const user = await api.call('get /users/{name}', { params: { name } }).catch(error => {
     if (!(error instanceof ApiError && error.status === 404)) throw error;
     throw new UsageError(
       `there is no user ${shown}; add it with "godwit ctl add-user NAME --generate"`,
     );
-  })) as UserAnswer;
+  });
   if (user.file !== undefined)
     throw new UsageError(
       `${shown} is in ${user.file}, and only a stored user can get a certificate`,
@@ -115,10 +108,10 @@ async function checkUser(api: AdminClient, name: string): Promise<void> {
 
 /** Names the lines that the broker's configuration lacks for such certificates. */
 async function warnOfSettings(api: AdminClient, name: string, ca: string): Promise<void> {
-  const { logins = [] } = await api.call<UserRights>('GET', `${userPath(name)}/rights`);
+  const { logins = [] } = await api.call('get /users/{name}/rights', { params: { name } });
   const login = logins.find(({ type }) => type === 'certificate');
   // A login with only the scope `access` cannot read the configuration.
-  const config = (await api.call('GET', '/config').catch(() => undefined)) as Config | undefined;
+  const config = (await api.call('get /config').catch(() => undefined)) as Config | undefined;
   const lines = [
     config?.listeners.every(one => !(one.ca ?? one.caFolder)) &&
       `in the TLS listener's table:\n    ca = ${JSON.stringify(ca)}`,

@@ -1,8 +1,7 @@
 /** The `ctl` commands for clients and sessions. */
 
-import type { SessionAnswer } from '@godwit/admin';
+import type { ApiQuery } from '@godwit/admin/internal';
 import { UsageError } from '../usage-error.ts';
-import type { Query } from './admin-client.ts';
 import {
   assignments,
   type CtlCommand,
@@ -16,24 +15,27 @@ import {
   repeated,
   say,
 } from './ctl-command.ts';
-import { pathSegment } from './path-segment.ts';
 import { presenceCommand } from './presence-command.ts';
 import { removalOptions, removeMany } from './remove-many.ts';
-import type { Row } from './table.ts';
 
 const expected = (text: string): Error => new UsageError(`${text}: expected path=value`);
 
-function clientPath(clientId: string): string {
-  return `/clients/${pathSegment(clientId)}`;
+function clientQuery({ attr = [], ...values }: CtlValues): ApiQuery<'get /clients'> {
+  return { ...queryOf(values), attr: assignments(attr as readonly string[], expected) };
 }
 
-function clientQuery({ attr = [], ...values }: CtlValues): Query {
-  const wanted = Object.entries(assignments(attr as readonly string[], expected));
-  const attributes = wanted.map(([path, value]) => [`attr.${path}`, value]);
-  return { ...queryOf(values), ...Object.fromEntries(attributes) };
-}
-
-const subscriptionColumns = ['filter', 'qos', 'noLocal', 'retainAsPublished', 'identifier'];
+const subscriptions = {
+  usage: 'subscriptions [clientId]',
+  summary: 'subscriptions of one client, or of all',
+  columns: ['filter', 'qos', 'noLocal', 'retainAsPublished', 'identifier', 'clientId'],
+  options: paging,
+} as const;
+const allSubscriptions = listing({ ...subscriptions, route: 'get /subscriptions' });
+const ownSubscriptions = listing({
+  ...subscriptions,
+  route: 'get /clients/{clientId}/subscriptions',
+  argument: 'clientId',
+});
 
 const silentHelp = 'send no DISCONNECT, so that every client library reconnects';
 
@@ -41,7 +43,7 @@ export const clientCommands: readonly CtlCommand[] = [
   listing({
     usage: 'clients',
     summary: 'sessions, connected or not',
-    path: '/clients',
+    route: 'get /clients',
     columns: [
       'clientId',
       'isConnected',
@@ -68,16 +70,22 @@ export const clientCommands: readonly CtlCommand[] = [
     ],
     query: clientQuery,
     row({ connection, departure, ...row }) {
-      const { remoteAddress, username, atMs, reason } = (connection ?? departure ?? {}) as Row;
-      const left = typeof atMs === 'number' ? new Date(atMs).toISOString() : undefined;
-      return { ...row, address: remoteAddress, username: username ?? row.owner, left, reason };
+      const peer = connection ?? departure;
+      const left = departure && new Date(departure.atMs).toISOString();
+      return {
+        ...row,
+        address: peer?.remoteAddress,
+        username: peer?.username ?? row.owner,
+        left,
+        reason: departure?.reason,
+      };
     },
   }),
   presenceCommand,
   listing({
     usage: 'offline',
     summary: 'missing clients, the longest gone first',
-    path: '/offline-clients',
+    route: 'get /offline-clients',
     columns: ['clientId', 'username', 'address', 'left', 'reason'],
     options: [
       ...paging,
@@ -87,40 +95,42 @@ export const clientCommands: readonly CtlCommand[] = [
         'instead, the earlier random identifiers of programs that are connected',
       ),
     ],
-    query: values => ({ leftovers: 'false', ...queryOf(values) }),
+    query: values => ({ leftovers: false, ...queryOf(values) }),
     row: row => ({ ...row, left: row.sinceMs && new Date(Number(row.sinceMs)).toISOString() }),
   }),
   {
     usage: 'client <clientId>',
     summary: 'one session',
-    run: async (api, [id]) => print(await api.call('GET', clientPath(id))),
+    run: async (api, [id]) =>
+      print(await api.call('get /clients/{clientId}', { params: { clientId: id } })),
   },
   listing({
     usage: 'queue <clientId>',
     summary: 'messages that wait for a client',
-    path: ([id]) => `${clientPath(id)}/queue`,
+    route: 'get /clients/{clientId}/queue',
+    argument: 'clientId',
     columns: ['topic', 'qos', 'payloadBytes', 'expiresAtMs'],
     options: [paging[0]],
   }),
   listing({
     usage: 'inflight <clientId>',
     summary: 'messages that a client has not acknowledged',
-    path: ([id]) => `${clientPath(id)}/inflight`,
+    route: 'get /clients/{clientId}/inflight',
+    argument: 'clientId',
     columns: ['packetId', 'state', 'topic', 'qos', 'payloadBytes'],
     options: [paging[0]],
-    row: ({ message, ...row }) => ({ ...row, ...(message as Row | null) }),
+    row: ({ message, ...row }) => ({ ...row, ...message }),
   }),
-  listing({
-    usage: 'subscriptions [clientId]',
-    summary: 'subscriptions of one client, or of all',
-    path: ([id]) => (id === undefined ? '/subscriptions' : `${clientPath(id)}/subscriptions`),
-    columns: [...subscriptionColumns, 'clientId'],
-    options: paging,
-  }),
+  {
+    ...allSubscriptions,
+    run: (api, given, values) =>
+      (given[0] === undefined ? allSubscriptions : ownSubscriptions).run(api, given, values),
+  },
   listing({
     usage: 'attributes <clientId>',
     summary: 'attributes of a client',
-    path: ([id]) => `${clientPath(id)}/attributes`,
+    route: 'get /clients/{clientId}/attributes',
+    argument: 'clientId',
     columns: ['path', 'value', 'source'],
   }),
   {
@@ -130,7 +140,10 @@ export const clientCommands: readonly CtlCommand[] = [
       const [id, texts] = given as unknown as [string, readonly string[]];
       const values = Object.entries(assignments(texts, expected));
       const changes = values.map(([path, value]) => [path, value === '' ? null : value]);
-      await api.call('PATCH', `${clientPath(id)}/attributes`, {}, Object.fromEntries(changes));
+      await api.call('patch /clients/{clientId}/attributes', {
+        params: { clientId: id },
+        body: Object.fromEntries(changes),
+      });
     },
   },
   {
@@ -138,18 +151,19 @@ export const clientCommands: readonly CtlCommand[] = [
     summary: 'disconnects a client; its session stays',
     options: [option('--silent', silentHelp)],
     async run(api, [id], { silent }) {
-      await api.call('DELETE', `${clientPath(id)}/connection`, silent ? { notify: 'false' } : {});
+      await api.call('delete /clients/{clientId}/connection', {
+        params: { clientId: id },
+        query: silent ? { notify: false } : {},
+      });
     },
   },
   {
     usage: 'recheck <user>',
     summary: "asks the database, service or directory again about a user's clients",
     async run(api, [name]) {
-      const path = `/users/${pathSegment(name)}/recheck`;
-      const { clients, pending } = await api.call<{ clients: number; pending: number }>(
-        'POST',
-        path,
-      );
+      const { clients, pending } = await api.call('post /users/{name}/recheck', {
+        params: { name },
+      });
       if (clients === 0)
         return say('No connected client of this user has a source that can be asked.');
       const rest = pending > 0 ? ' The others keep their rights until the source answers.' : '';
@@ -161,7 +175,10 @@ export const clientCommands: readonly CtlCommand[] = [
     summary: 'ends a session, and all that waits in it',
     options: [option('--silent', silentHelp)],
     async run(api, [id], { silent }) {
-      await api.call('DELETE', clientPath(id), silent ? { notify: 'false' } : {});
+      await api.call('delete /clients/{clientId}', {
+        params: { clientId: id },
+        query: silent ? { notify: false } : {},
+      });
     },
   },
   {
@@ -179,35 +196,36 @@ export const clientCommands: readonly CtlCommand[] = [
     async run(api, _, { owner, anonymous, queuedMin = '0', ...values }) {
       if (!/^\d+$/.test(String(queuedMin)))
         throw new UsageError(`--queued-min ${String(queuedMin)}: expected a number of messages`);
-      const query = { ...clientQuery(values), connected: 'false' };
-      const { items } = await readList(api, '/clients', query, { all: true });
+      const query = { ...clientQuery(values), connected: false };
+      const { items } = await readList(api, 'get /clients', { query }, { all: true });
       const owned = items.filter(
         item =>
           (owner === undefined || item.owner === owner) &&
           (!anonymous || item.owner === null) &&
-          Number(item.queuedMessages) >= Number(queuedMin),
+          item.queuedMessages >= Number(queuedMin),
       );
       const remove = async (id: string): Promise<boolean> => {
         // The client may have returned while the question was open.
-        if ((await api.call<SessionAnswer>('GET', clientPath(id))).isConnected) return false;
-        await api.call('DELETE', clientPath(id));
+        if ((await api.call('get /clients/{clientId}', { params: { clientId: id } })).isConnected)
+          return false;
+        await api.call('delete /clients/{clientId}', { params: { clientId: id } });
         return true;
       };
-      const names = owned.map(({ clientId }) => String(clientId));
+      const names = owned.map(({ clientId }) => clientId);
       await removeMany({ what: 'offline sessions', names, remove }, values);
     },
   },
   listing({
     usage: 'groups',
     summary: 'shared subscriptions',
-    path: '/groups',
+    route: 'get /groups',
     columns: ['filter', 'members', 'membersConnected', 'load'],
     options: paging,
   }),
   listing({
     usage: 'members <filter>',
     summary: 'members of a shared subscription, as $share/name/filter',
-    path: '/groups/members',
+    route: 'get /groups/members',
     argument: 'filter',
     columns: ['clientId', 'isConnected', 'isReady', 'qos', 'queuedMessages', 'inflightMessages'],
     options: paging,

@@ -1,6 +1,16 @@
 /** The interface of a `godwit ctl` command, and functions that print responses. */
+
+import type {
+  ApiAnswer,
+  ApiItem,
+  ApiQuery,
+  ApiRequest,
+  ListName,
+  ParamName,
+  RequestParts,
+} from '@godwit/admin/internal';
 import { append } from '../arguments/append.ts';
-import type { AdminClient, Query } from './admin-client.ts';
+import type { AdminClient } from './admin-client.ts';
 import { type Row, table } from './table.ts';
 
 /** Option values: a string, a list for a repeatable option, or `true` for a flag. */
@@ -44,12 +54,17 @@ export const paging: readonly CtlOption[] = [
 /** Options of every command. */
 const ours = ['url', 'tokenFile', 'user', 'json', 'all', 'yes', 'dryRun'];
 
-/** Converts options to query parameters, leaving out those of `ctl` itself. */
-export function queryOf(values: CtlValues): Query {
+/** Converts options to query parameters, leaving out those of `ctl` itself. The server checks them. */
+export function queryOf(values: CtlValues): Record<never, never> {
   const texts = Object.entries(values).filter(
     ([name, value]) => value !== undefined && !ours.includes(name),
   );
   return Object.fromEntries(texts.map(([name, value]) => [name, String(value)]));
+}
+
+/** Puts a value from the command line into a request. The server checks it, and words the error. */
+export function userInput(value: unknown): never {
+  return value as never;
 }
 
 export interface RowPage {
@@ -59,82 +74,99 @@ export interface RowPage {
   readonly cursor?: string | null;
 }
 
-/** The lists that the API pages by offset only, apart from sorted ones. */
-const withoutCursor = ['/refused', '/retained/tree', '/offline-clients'];
+type ListWith<Key> = {
+  [Name in ListName]: Key extends keyof ApiQuery<Name> ? Name : never;
+}[ListName];
+
+/** The lists that the API pages by offset only, apart from sorted ones. The compiler checks the names. */
+const withoutCursor: Record<Exclude<ListWith<'offset'>, ListWith<'cursor'>>, true> = {
+  'get /alarms/history': true,
+  'get /departures': true,
+  'get /offline-clients': true,
+  'get /refused': true,
+  'get /retained/tree': true,
+  'get /rule-sets': true,
+};
 
 /** Reads one page of a list, or with `--all` every page. */
-export async function readList(
+export function readList<Name extends ListName>(
   api: AdminClient,
-  path: string,
-  query: Query,
+  name: Name,
+  request: ApiRequest<Name>,
+  values: CtlValues,
+): Promise<ApiAnswer<Name>> {
+  return readRows(api, name, request as RequestParts, values) as Promise<never>;
+}
+
+async function readRows(
+  api: AdminClient,
+  name: ListName,
+  { params, query }: RequestParts,
   { all }: CtlValues,
 ): Promise<RowPage> {
-  if (all === undefined) return await api.call<RowPage>('GET', path, query);
-  const hasCursor = query.sort === undefined && !withoutCursor.includes(path);
+  const read = (asked?: object) =>
+    api.call(name, { params, query: asked } as never) as Promise<RowPage>;
+  if (all === undefined) return read(query);
+  const hasCursor = Object(query).sort === undefined && !(name in withoutCursor);
   const items: Row[] = [];
   const missing = new Set<number>();
-  let position: Query = { cursor: hasCursor ? 'start' : undefined };
+  let position: object = { cursor: hasCursor ? 'start' : undefined };
   for (;;) {
-    const { cursor, ...page } = (await api.call('GET', path, {
-      limit: '1000',
-      ...query,
-      ...position,
-    })) as RowPage;
+    const { cursor, ...page } = await read({ limit: 1000, ...query, ...position });
     items.push(...page.items);
     for (const home of page.missingHomes ?? []) missing.add(home);
     if (typeof page.next !== 'number')
       return { ...page, items, ...(missing.size > 0 && { missingHomes: [...missing] }) };
-    position = cursor ? { cursor } : { offset: String(page.next) };
+    position = cursor ? { cursor } : { offset: page.next };
   }
 }
 
-interface Listing {
-  readonly usage: string;
-  /** Another name that runs the command. */
-  readonly alias?: string;
-  readonly summary: string;
-  /** The API path, or a function that builds it from the arguments. */
-  readonly path: string | ((given: readonly string[]) => string);
-  /** The query parameter that receives the first argument. */
-  readonly argument?: string;
-  readonly columns: readonly string[] | ((values: CtlValues) => readonly string[]);
-  readonly options?: readonly CtlOption[];
+type Columns<Shown> = readonly NoInfer<keyof Shown & string>[];
+
+interface Listing<Name extends ListName, Shown>
+  extends Pick<CtlCommand, 'usage' | 'summary' | 'options'> {
+  readonly route: Name;
+  /** The parameter of the path or the query that receives the first argument. */
+  readonly argument?: NoInfer<ParamName<Name> | keyof ApiQuery<Name>> & string;
   /** Maps an item to its table row. Default: the item itself. */
-  readonly row?: (item: Row) => Row;
-  readonly query?: (values: CtlValues) => Query;
+  readonly row?: (item: ApiItem<Name>) => Shown;
+  readonly columns: Columns<Shown> | ((values: CtlValues) => Columns<Shown>);
+  readonly query?: (values: CtlValues) => NoInfer<Partial<ApiQuery<Name>>>;
 }
 
-/** Creates a command that prints a list as a table or as JSON. */
-export function listing(init: Listing): CtlCommand {
-  const { usage, summary, path, argument, options = [] } = init;
-  const { row = item => item, query = queryOf } = init;
+/** Creates a command that prints a list as a table or as JSON. Each column must be a field of the rows. */
+export function listing<Name extends ListName, Shown = never>(
+  init: Listing<Name, Shown> & { readonly row: unknown },
+): CtlCommand;
+export function listing<Name extends ListName>(
+  init: Listing<Name, NoInfer<ApiItem<Name>>>,
+): CtlCommand;
+export function listing<Name extends ListName, Shown>(init: Listing<Name, Shown>): CtlCommand {
+  const { usage, summary, route, argument, row, options = [] } = init;
   return {
     usage,
     summary,
     options,
     async run(api, given, values) {
-      const where = typeof path === 'string' ? path : path(given);
-      const asked = argument === undefined ? {} : { [argument]: given[0] };
-      const answer = await readList(api, where, { ...query(values), ...asked }, values);
+      const params = argument === undefined ? {} : { [argument]: given[0] };
+      const query = {
+        ...(init.query?.(values) ?? queryOf(values)),
+        ...(!route.includes('{') && params),
+      };
+      const answer = await readRows(api, route, { params, query }, values);
       if (values.json !== undefined) {
         print(answer);
         return;
       }
       const columns = typeof init.columns === 'function' ? init.columns(values) : init.columns;
       const hasHomes = answer.items.some(({ home }) => home !== undefined);
-      process.stdout.write(
-        table(answer.items.map(row), hasHomes ? [...new Set([...columns, 'home'])] : columns),
-      );
+      const rows = row ? answer.items.map(item => row(item as never) as Row) : answer.items;
+      process.stdout.write(table(rows, hasHomes ? [...new Set([...columns, 'home'])] : columns));
       if (typeof answer.next === 'number') {
         process.stderr.write(`there are more: --offset ${answer.next}\n`);
       }
     },
   };
-}
-
-/** Creates a command that prints the server's response. */
-export function showing(usage: string, summary: string, path: string): CtlCommand {
-  return { usage, summary, run: async api => print(await api.call('GET', path)) };
 }
 
 export function print(value: unknown): void {

@@ -1,5 +1,5 @@
 /** Commands that find and contain trouble: refusals, busy clients and their limits, certificates. */
-import type { ClientTraffic, RefusalEntry } from '@godwit/broker';
+import type { RefusalEntry } from '@godwit/broker';
 import { UsageError } from '../usage-error.ts';
 import {
   assignments,
@@ -49,15 +49,12 @@ export const diagnosisCommands: readonly CtlCommand[] = [
       ...paging,
     ],
     async run(api, [search = ''], values) {
-      const page = (await readList(
+      const page = await readList(
         api,
-        '/refused',
-        { ...queryOf(values), search },
+        'get /refused',
+        { query: { ...queryOf(values), search } },
         values,
-      )) as unknown as {
-        items: RefusalEntry[];
-        next: number | null;
-      };
+      );
       if (values.json !== undefined) print(page);
       else say(page.items.map(refusalText).join('\n') || 'no refusals found');
       if (page.items.length === 0 && values.json === undefined)
@@ -70,7 +67,7 @@ export const diagnosisCommands: readonly CtlCommand[] = [
   listing({
     usage: 'traffic [clientId]',
     summary: 'the busiest clients, measured for one second',
-    path: '/traffic',
+    route: 'get /traffic',
     argument: 'clientId',
     options: [
       option('--sort <counter>', 'messagesIn (default), bytesIn, messagesOut or bytesOut'),
@@ -88,7 +85,7 @@ export const diagnosisCommands: readonly CtlCommand[] = [
       'out',
     ],
     row(item) {
-      const { perSecond, total } = item as unknown as ClientTraffic;
+      const { perSecond, total } = item;
       return {
         ...item,
         'in/s': perSecond.messagesIn,
@@ -103,7 +100,7 @@ export const diagnosisCommands: readonly CtlCommand[] = [
   listing({
     usage: 'client-limits',
     summary: 'the limits of single clients, users and groups',
-    path: '/client-limits',
+    route: 'get /client-limits',
     columns: ['kind', 'value', 'limits'],
     row: ({ kind, value, ...limits }) => ({
       kind,
@@ -124,19 +121,16 @@ export const diagnosisCommands: readonly CtlCommand[] = [
         if (!/^\d+$/.test(text)) throw fault(`${name}=${text}`);
         return [name, Number(text)];
       });
-      await api.call(
-        'PUT',
-        '/client-limits',
-        {},
-        { ...Object.fromEntries(limits), kind, value, stored },
-      );
+      await api.call('put /client-limits', {
+        body: { ...Object.fromEntries(limits), kind, value, stored },
+      });
     },
   },
   listing({
     usage: 'certificates',
     summary: 'the certificates in use, and when they expire',
-    path: '/certificates',
+    route: 'get /certificates',
     columns: ['file', 'state', 'expires', 'names'],
-    row: item => ({ ...item, expires: new Date(item.expiresAtMs as number).toISOString() }),
+    row: item => ({ ...item, expires: new Date(item.expiresAtMs).toISOString() }),
   }),
 ];

@@ -1,5 +1,6 @@
 /** Draining a broker, or one node of a cluster, before maintenance. */
-import type { ClusterStatus, DrainAnswer } from '@godwit/admin';
+import type { DrainAnswer } from '@godwit/admin';
+import type { ApiBody } from '@godwit/admin/internal';
 import { systemClock } from '@godwit/runtime';
 import { UsageError } from '../usage-error.ts';
 import type { AdminClient } from './admin-client.ts';
@@ -11,6 +12,7 @@ import {
   print,
   queryOf,
   say,
+  userInput,
 } from './ctl-command.ts';
 
 const pollMs = 1_000;
@@ -19,7 +21,7 @@ const nodeOption = option('--node <name>', 'the node, in a cluster');
 /** Prints the progress until no client is left to disconnect at `node`, or at any node. */
 export async function followDrain(api: AdminClient, node?: string): Promise<DrainAnswer[]> {
   for (;;) {
-    const { items } = await api.call<{ items: DrainAnswer[] }>('GET', '/drain');
+    const { items } = await api.call('get /drain');
     const states = items.filter(item => node === undefined || item.node === node);
     const pending = states.reduce((sum, state) => sum + state.pending, 0);
     if (pending === 0) return states;
@@ -31,8 +33,8 @@ export async function followDrain(api: AdminClient, node?: string): Promise<Drai
 /** A drain empties a node's ports, but its homes also have clients at the other nodes. */
 async function homesNote(api: AdminClient, node: string | undefined): Promise<string> {
   if (node === undefined) return '';
-  const { nodes } = await api.call<ClusterStatus>('GET', '/cluster');
-  if (!nodes.some(({ name, role }) => name === node && role === 'home')) return '';
+  const cluster = await api.call('get /cluster');
+  if (!cluster?.nodes.some(({ name, role }) => name === node && role === 'home')) return '';
   return `\nNode ${node} still runs a home. Stopping the node hands it over, and that home's clients reconnect once.`;
 }
 
@@ -64,12 +66,12 @@ export const drainCommands: readonly CtlCommand[] = [
         node,
         rate: numberOf('--rate', values.rate),
         percent: numberOf('--percent', values.percent),
-        serverReference: values.to,
-        isPermanent: values.permanent,
+        serverReference: userInput(values.to),
+        isPermanent: userInput(values.permanent),
         // Without either option, the server follows its `shutdown.notify`.
-        notify: values.silent ? false : values.permanent,
-      };
-      const started = await api.call('PUT', '/drain', {}, body);
+        notify: values.silent ? false : userInput(values.permanent),
+      } satisfies ApiBody<'put /drain'>;
+      const started = await api.call('put /drain', { body });
       if (values.detach) return values.json ? print(started) : undefined;
       const items = await followDrain(api, node);
       if (!items[0]?.isDraining) throw new Error('the drain was ended by undrain or a restart');
@@ -84,13 +86,13 @@ export const drainCommands: readonly CtlCommand[] = [
     summary: 'ends a drain and admits clients again',
     options: [nodeOption],
     async run(api, _, values) {
-      await api.call('DELETE', '/drain', queryOf(values));
+      await api.call('delete /drain', { query: queryOf(values) });
     },
   },
   listing({
     usage: 'drains',
     summary: 'clients and the progress of a drain, for each node',
-    path: '/drain',
+    route: 'get /drain',
     columns: ['node', 'draining', 'clients', 'pending'],
     row: item => ({ ...item, draining: item.isDraining }),
   }),

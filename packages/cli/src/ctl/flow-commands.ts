@@ -1,47 +1,45 @@
 /** The commands of `godwit ctl` for flows and their dead letters. */
 import type { FlowInfo } from '@godwit/admin';
 import { UsageError } from '../usage-error.ts';
-import { type CtlCommand, option, print, say } from './ctl-command.ts';
-import { actOnQueue, printDeadJobs, rangeOptions, replayInto } from './stream-commands.ts';
+import { type CtlCommand, option, print, say, userInput } from './ctl-command.ts';
+import { printCount, printDeadJobs, rangeOptions, replayInto } from './stream-commands.ts';
 import { type Row, table } from './table.ts';
 
-/** For each action: its method, its path below the flow, and the words before its count. */
-const actions: ReadonlyMap<string, readonly [string, string, string]> = new Map([
-  ['pause', ['POST', '/pause', 'paused; messages waiting']],
-  ['resume', ['POST', '/resume', 'resumed; messages waiting']],
-  ['skip', ['POST', '/skip', 'messages discarded']],
-  ['set-aside', ['POST', '/set-aside', 'messages made dead letters']],
-  ['retry', ['POST', '/retry', 'dead letters queued again']],
-  ['clear-dead', ['DELETE', '/dead-letters', 'dead letters deleted']],
-  ['remove', ['DELETE', '', 'removed']],
-]);
+/** For each action but `replay` and `remove`: its route, and the words before its count. */
+const actions = [
+  ['pause', 'post /flows/{name}/pause', 'paused; messages waiting'],
+  ['resume', 'post /flows/{name}/resume', 'resumed; messages waiting'],
+  ['skip', 'post /flows/{name}/skip', 'messages discarded'],
+  ['set-aside', 'post /flows/{name}/set-aside', 'messages made dead letters'],
+  ['retry', 'post /flows/{name}/retry', 'dead letters queued again'],
+  ['clear-dead', 'delete /flows/{name}/dead-letters', 'dead letters deleted'],
+] as const;
 
 const columns = ['name', 'state', 'waiting', 'behind', 'per second', 'dead', 'room', 'remote'];
 
 const act: CtlCommand['run'] = async (api, [name, action], values): Promise<void> => {
   const { json } = values;
   if (action === 'replay') return await replayInto(api, name, values);
-  const flowPath = `/flows/${encodeURIComponent(name)}`;
+  const params = { name };
   if (action === undefined) {
-    const answer = await api.call<Row>('GET', flowPath);
+    const answer = await api.call('get /flows/{name}', { params });
     return print(json === undefined ? { ...answer, samples: undefined } : answer);
   }
-  const found = actions.get(action);
+  if (action === 'remove') {
+    const answer = await api.call('delete /flows/{name}', { params });
+    if (json !== undefined) return print(answer);
+    if (answer.warning) process.stderr.write(`${answer.warning}\n`);
+    return say(answer.changes ? 'stopped; its messages stay until you remove it again' : 'removed');
+  }
+  const found = actions.find(([word]) => word === action);
   if (found === undefined) {
     throw new UsageError(
-      `there is no action '${action}'; expected ${[...actions.keys(), 'replay'].join(', ')}`,
+      `there is no action '${action}'; expected ${actions.map(([word]) => word).join(', ')}, remove, replay`,
     );
   }
-  const [method, path, words] = found;
-  const answer = await api.call<{
-    count?: number;
-    warning?: string;
-    changes?: unknown;
-  }>(method, flowPath + path);
-  if (json !== undefined) return print(answer);
-  if (answer.warning) process.stderr.write(`${answer.warning}\n`);
-  if (answer.changes) return say('stopped; its messages stay until you remove it again');
-  return say(answer.count === undefined ? words : `${words}: ${grouped(answer.count)}`);
+  const [, route, words] = found;
+  const answer = await api.call(route, { params });
+  return json === undefined ? say(`${words}: ${grouped(answer.count)}`) : print(answer);
 };
 
 export const flowCommands: readonly CtlCommand[] = [
@@ -49,8 +47,9 @@ export const flowCommands: readonly CtlCommand[] = [
     usage: 'flows [decision]',
     summary: 'lists the flows; "continue" or "new" starts the flows of copied data',
     async run(api, [decision], { json }) {
-      if (decision !== undefined) await api.call('POST', '/flows/copy', {}, { decision });
-      const answer = await api.call<{ isCopy: boolean; items: FlowInfo[] }>('GET', '/flows');
+      if (decision !== undefined)
+        await api.call('post /flows/copy', { body: { decision: userInput(decision) } });
+      const answer = await api.call('get /flows');
       if (json !== undefined) print(answer);
       else process.stdout.write(table(answer.items.map(rowOf), columns));
       for (const flow of json === undefined ? answer.items : []) {
@@ -96,8 +95,8 @@ export const flowCommands: readonly CtlCommand[] = [
     async run(api, [flow], values) {
       const { json, limit = '100', queue } = values;
       if (queue !== undefined) return await printDeadJobs(api, String(queue), values);
-      const query = { limit: String(limit), ...(flow !== undefined && { flow }) };
-      const answer = await api.call<{ items: Row[] }>('GET', '/dead-letters', query);
+      const query = { limit: userInput(limit), flow };
+      const answer = await api.call('get /dead-letters', { query });
       const rows = answer.items.map(item => ({
         ...item,
         time: new Date(Number(item.atMs)).toISOString(),
@@ -119,7 +118,11 @@ export const flowCommands: readonly CtlCommand[] = [
         throw new UsageError('expected either a flow or --queue <name>');
       }
       if (queue === undefined) return act(api, [name, 'retry'], values);
-      return actOnQueue(api, String(queue), ['POST', 'retry', 'dead letters queued again'], values);
+      return printCount(
+        api.call('post /queues/{name}/retry', { params: { name: String(queue) } }),
+        'dead letters queued again',
+        values,
+      );
     },
   },
 ];

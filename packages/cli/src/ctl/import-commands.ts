@@ -3,16 +3,19 @@ import { appendFileSync, rmSync } from 'node:fs';
 import { parse } from 'node:path';
 import type { ImportAnswer } from '@godwit/admin';
 import { importInParts } from '@godwit/admin/import-in-parts';
+import type { ApiBody } from '@godwit/admin/internal';
 import { importSummary } from '@godwit/admin/wording';
 import { promptedPassword } from '../password-prompt.ts';
 import { ask, confirm } from '../questions.ts';
 import { UsageError } from '../usage-error.ts';
 import { type AdminClient, ApiError } from './admin-client.ts';
-import { type CtlCommand, type CtlValues, option, print, say } from './ctl-command.ts';
+import { type CtlCommand, type CtlValues, option, print, say, userInput } from './ctl-command.ts';
 import { inputText } from './input-text.ts';
 import { keepOldOption, keptUntilMs } from './keep-old.ts';
 import { writeNewFile } from './new-file.ts';
 import { table } from './table.ts';
+
+type ImportRequest = ApiBody<'post /users-csv'>;
 
 const importedAtOnce = 10_000;
 const rowsShownMax = 20;
@@ -64,7 +67,7 @@ export const importCommands: readonly CtlCommand[] = [
     usage: 'export-users',
     summary: 'prints the stored users as CSV, without passwords and rules',
     async run(api, _, { json }) {
-      const answer = await api.call<{ csv: string }>('GET', '/users-csv');
+      const answer = await api.call('get /users-csv');
       if (json) print(answer);
       else process.stdout.write(answer.csv);
     },
@@ -123,17 +126,19 @@ async function preview(
   api: AdminClient,
   csv: string,
   values: CtlValues,
-): Promise<{ request: object; plan: ImportAnswer }> {
+): Promise<{ request: ImportRequest; plan: ImportAnswer }> {
   const { newPasswords, algorithm, replace, try: name } = values;
   const request = {
     csv,
-    newPasswords,
-    algorithm,
-    replace,
+    newPasswords: userInput(newPasswords),
+    algorithm: algorithm as string | undefined,
+    replace: userInput(replace),
     oldPasswordUntilMs: keptUntilMs(values),
   };
   if (name && process.stdin.isTTY) note(`Enter the password of ${String(name)}.`);
-  const knownLogin = name && { name, password: await promptedPassword(false) };
+  const knownLogin = name
+    ? { name: String(name), password: await promptedPassword(false) }
+    : undefined;
   const dryRun = (): Promise<ImportAnswer> => send(api, { ...request, knownLogin }, true);
   const plan = await dryRun().catch(async error => {
     const [issue] = error instanceof ApiError ? error.issues : [];
@@ -150,11 +155,11 @@ async function preview(
 
 function send(
   api: AdminClient,
-  request: object,
+  request: ImportRequest,
   dryRun: boolean,
   onPart?: (sum: ImportAnswer) => void,
 ): Promise<ImportAnswer> {
-  const post = (body: object) => api.call('POST', '/users-csv', {}, body) as Promise<ImportAnswer>;
+  const post = (body: ImportRequest) => api.call('post /users-csv', { body });
   return importInParts(request, dryRun, { send: post, onProgress: note, onPart });
 }
 
@@ -181,7 +186,7 @@ async function importHashes(api: AdminClient, file: string, content: string): Pr
   for (let start = 0; start < users.length; start += importedAtOnce) {
     if (start > 0) note(`${start} of ${users.length} users are imported`);
     const some = users.slice(start, start + importedAtOnce);
-    await api.call('POST', '/users/import', {}, some).catch(error => {
+    await api.call('post /users/import', { body: some }).catch(error => {
       const [issue] = error instanceof ApiError ? error.issues : [];
       const [, at, field] = /^(\d+)\.?(.*)/s.exec(issue?.field ?? '') ?? [];
       const why =
@@ -195,7 +200,13 @@ async function importHashes(api: AdminClient, file: string, content: string): Pr
 }
 
 /** Never quotes the line, which may hold a password. @throws UsageError */
-function userOfLine({ text, place }: { text: string; place: string }): object {
+function userOfLine({
+  text,
+  place,
+}: {
+  text: string;
+  place: string;
+}): ApiBody<'post /users/import'>[number] {
   try {
     if (text.startsWith('{')) return JSON.parse(text);
   } catch {

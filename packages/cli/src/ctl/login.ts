@@ -1,6 +1,5 @@
 /** `godwit ctl login` and `logout`: remember and forget a server's address and credentials. */
 import { resolve } from 'node:path';
-import type { MeAnswer } from '@godwit/admin';
 import { ask } from '../questions.ts';
 import {
   type AdminAccess,
@@ -23,7 +22,7 @@ export async function logIn(flags: AdminAccess): Promise<void> {
 
 async function signIn(access: AdminAccess & { readonly url: string }): Promise<void> {
   const api = await AdminClient.open(access);
-  const { name } = await api.call<MeAnswer>('GET', '/me');
+  const { name } = await api.call('get /me');
   const file = remember({ ...access, cookie: api.cookie });
   say(`Signed in to ${access.url} as ${name}. Remembered in ${file}`);
 }

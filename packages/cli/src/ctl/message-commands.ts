@@ -2,6 +2,7 @@
 
 import {
   type CtlCommand,
+  type CtlValues,
   listing,
   option,
   paging,
@@ -9,18 +10,23 @@ import {
   queryOf,
   readList,
   say,
+  userInput,
 } from './ctl-command.ts';
 import { removalOptions, removeMany } from './remove-many.ts';
 import { valueColumns, withValue } from './reports/retained-text.ts';
-import type { Row } from './table.ts';
 
 export const messageCommands: readonly CtlCommand[] = [
   listing({
     usage: 'retained [filter]',
     summary: 'retained messages; --values adds their age, publisher and value',
-    path: '/retained',
+    route: 'get /retained',
     argument: 'filter',
-    columns: ({ values }) => ['topic', 'qos', 'payloadBytes', ...(values ? valueColumns : [])],
+    columns: ({ values }: CtlValues) => [
+      'topic',
+      'qos',
+      'payloadBytes',
+      ...(values ? valueColumns : []),
+    ],
     options: [
       ...paging,
       option('--search <text>', 'part of the topic, in any case'),
@@ -33,19 +39,19 @@ export const messageCommands: readonly CtlCommand[] = [
   listing({
     usage: 'tree [prefix]',
     summary: 'child topic levels that have retained messages',
-    path: '/retained/tree',
+    route: 'get /retained/tree',
     argument: 'prefix',
     columns: ['name', 'below', 'qos', 'payloadBytes'],
     options: paging,
-    row: ({ message, ...row }) => ({ ...row, ...(message as Row | null) }),
+    row: ({ message, ...row }) => ({ ...row, ...message }),
   }),
   {
     usage: 'message <topic>',
     summary: 'the payload of a retained message, as it is; --json: all of it',
     async run(api, [topic], { json }) {
-      const message = await api.call<Row>('GET', '/retained/message', { topic });
+      const message = await api.call('get /retained/message', { query: { topic } });
       if (json !== undefined) print(message);
-      else process.stdout.write(Buffer.from(String(message.payloadBase64), 'base64'));
+      else process.stdout.write(Buffer.from(message.payloadBase64, 'base64'));
     },
   },
   {
@@ -54,14 +60,14 @@ export const messageCommands: readonly CtlCommand[] = [
     options: removalOptions,
     async run(api, [filter], values) {
       const remove = async (topic: string): Promise<boolean> => {
-        await api.call('DELETE', '/retained/message', { topic });
+        await api.call('delete /retained/message', { query: { topic } });
         return true;
       };
       if (!/[+#]/.test(filter) && !values.dryRun) return void (await remove(filter));
-      const { items } = await readList(api, '/retained', { filter }, { all: true });
-      const names = items.map(({ topic }) => String(topic));
+      const { items } = await readList(api, 'get /retained', { query: { filter } }, { all: true });
+      const names = items.map(({ topic }) => topic);
       const removeMatching = async (): Promise<number> =>
-        Number((await api.call<Row>('DELETE', '/retained', { filter })).removed);
+        (await api.call('delete /retained', { query: { filter } })).removed;
       await removeMany({ what: 'retained messages', names, remove, removeMatching }, values);
     },
   },
@@ -70,15 +76,15 @@ export const messageCommands: readonly CtlCommand[] = [
     summary: 'publishes a text',
     options: [option('--qos <qos>'), option('--retain')],
     async run(api, [topic, payload], { qos = '0', retain }) {
-      const message = { topic, payload, qos: Number(qos), retain: retain !== undefined };
-      await api.call('POST', '/messages', {}, message);
+      const message = { topic, payload, qos: userInput(Number(qos)), retain: retain !== undefined };
+      await api.call('post /messages', { body: message });
     },
   },
   {
     usage: 'events',
     summary: 'what clients do, as it happens, a line each',
     async run(api) {
-      for await (const event of api.events('/events')) say(JSON.stringify(event));
+      for await (const event of api.events('get /events')) say(JSON.stringify(event));
     },
   },
   {
@@ -93,7 +99,8 @@ export const messageCommands: readonly CtlCommand[] = [
       option('--seconds <count>'),
     ],
     async run(api, _, values) {
-      for await (const event of api.events('/trace', queryOf(values))) say(JSON.stringify(event));
+      for await (const event of api.events('get /trace', queryOf(values)))
+        say(JSON.stringify(event));
     },
   },
 ];

@@ -4,8 +4,8 @@ import type { AdminClient } from './admin-client.ts';
 import { presenceCommand } from './presence-command.ts';
 
 test('ctl presence does not report an empty list while the server recovers', async () => {
-  const call = async (_method: string, path: string): Promise<object> =>
-    path === '/status' ? { phase: 'starting' } : { items: [], next: null };
+  const call = async (route: string): Promise<object> =>
+    route === 'get /status' ? { phase: 'starting' } : { items: [], next: null };
   const api = { call } as unknown as AdminClient;
   await rejects(presenceCommand.run(api, [], {}), /503, the server is still loading its data/);
 });

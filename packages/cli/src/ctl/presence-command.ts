@@ -1,6 +1,5 @@
 /** `godwit ctl presence`: lists the retained records below `$presence/`. */
 
-import type { StatusAnswer } from '@godwit/admin';
 import type { PresenceRecord } from '@godwit/broker';
 import { ApiError } from './admin-client.ts';
 import { type CtlCommand, option, print, readList } from './ctl-command.ts';
@@ -12,11 +11,11 @@ export const presenceCommand: CtlCommand = {
   options: [option('--offline', 'only the clients that are away')],
   async run(api, [prefix = ''], { offline, json }) {
     // The API already answers during recovery, when only some of the records are loaded.
-    const { phase } = await api.call<StatusAnswer>('GET', '/status');
+    const { phase } = await api.call('get /status');
     if (phase === 'starting')
       throw new ApiError(503, 'the server is still loading its data; try again');
-    const query = { filter: '$presence/#', payloads: 'true' };
-    const { items, missingHomes } = await readList(api, '/retained', query, { all: true });
+    const query = { filter: '$presence/#', payloads: true };
+    const { items, missingHomes } = await readList(api, 'get /retained', { query }, { all: true });
     const records = items
       .flatMap(recordOf)
       .filter(({ clientid, online }) => clientid.startsWith(prefix) && !(offline && online))

@@ -4,15 +4,12 @@ import { ExitCode } from '../exit-code.ts';
 import { UsageError } from '../usage-error.ts';
 import { type CtlCommand, listing, option, print, say } from './ctl-command.ts';
 import { inputText } from './input-text.ts';
-import { pathSegment } from './path-segment.ts';
-
-const pathOf = (name: string): string => `/schemas/${pathSegment(name)}`;
 
 export const schemaCommands: readonly CtlCommand[] = [
   listing({
     usage: 'schemas',
     summary: 'the schemas in force; the first whose filter matches a topic applies',
-    path: '/schemas',
+    route: 'get /schemas',
     columns: ['name', 'filter', 'onMismatch', 'source'],
     row: ({ isStored, ...row }) => ({ ...row, source: isStored ? 'stored' : 'file' }),
   }),
@@ -36,7 +33,7 @@ export const schemaCommands: readonly CtlCommand[] = [
         ...(disconnect && { onMismatch: 'disconnect' }),
         ...(bytesMax && { bytesMax: /^\d+$/.test(`${bytesMax}`) ? Number(bytesMax) : bytesMax }),
       };
-      const outcome = await api.call('PUT', pathOf(name), {}, document);
+      const outcome = await api.call('put /schemas/{name}', { params: { name }, body: document });
       if (json !== undefined) print(outcome);
     },
   },
@@ -45,8 +42,11 @@ export const schemaCommands: readonly CtlCommand[] = [
     summary: 'prints the first error of a payload (- for a pipe); exit code 1 if it has one',
     async run(api, [name, text], { json }) {
       const payload = text === '-' ? await inputText(text) : text;
-      const answer = await api.call('POST', `${pathOf(name)}/test`, {}, { payload });
-      const { error } = answer as { error: string | null };
+      const answer = await api.call('post /schemas/{name}/test', {
+        params: { name },
+        body: { payload },
+      });
+      const { error } = answer;
       if (json !== undefined) print(answer);
       else say(error?.replace(/\p{Cc}/gu, '�') ?? 'matches');
       return error === null ? ExitCode.success : ExitCode.failure;
@@ -56,7 +56,7 @@ export const schemaCommands: readonly CtlCommand[] = [
     usage: 'remove-schema <name>',
     summary: 'removes a stored schema',
     async run(api, [name], { json }) {
-      const outcome = await api.call('DELETE', pathOf(name));
+      const outcome = await api.call('delete /schemas/{name}', { params: { name } });
       if (json !== undefined) print(outcome);
     },
   },

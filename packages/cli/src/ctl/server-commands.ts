@@ -1,6 +1,6 @@
 /** The `ctl` commands for the server's status, configuration and audit log. */
 
-import type { AuditEntry, ConfigReport, MetricAnswer, Sample } from '@godwit/admin';
+import type { MetricAnswer } from '@godwit/admin';
 import { auditLine } from '@godwit/admin/wording';
 import { ExitCode } from '../exit-code.ts';
 import { UsageError } from '../usage-error.ts';
@@ -13,7 +13,6 @@ import {
   paging,
   print,
   say,
-  showing,
 } from './ctl-command.ts';
 import { alarmHistory } from './reports/problems-command.ts';
 import { type Row, table } from './table.ts';
@@ -31,11 +30,15 @@ function rowsOf({ name, values, histogram }: MetricAnswer): Row[] {
   }));
 }
 
-const reading = (usage: string, method: string, summary: string): CtlCommand => ({
+const reading = (
+  usage: string,
+  route: 'get /config/check' | 'post /config/reload',
+  summary: string,
+): CtlCommand => ({
   usage,
   summary,
   async run(api, _, { json }: CtlValues) {
-    const report = await api.call<ConfigReport>(method, `/config/${usage}`);
+    const report = await api.call(route);
     if (json !== undefined) print(report);
     else {
       for (const { place, message } of report.issues) say(`${place}: ${message}`);
@@ -49,12 +52,11 @@ const reading = (usage: string, method: string, summary: string): CtlCommand => 
 });
 
 const expected = (text: string): Error => new UsageError(`${text}: expected name=value`);
-const shown = ({ value, ...row }: Row): Row => ({ ...row, value: JSON.stringify(value) });
 
 const currentAlarms = listing({
   usage: 'alarms',
   summary: 'current alarms',
-  path: '/alarms',
+  route: 'get /alarms',
   columns: ['severity', 'name', 'message', 'since', 'nextStep'],
 });
 
@@ -63,15 +65,15 @@ export const serverCommands: readonly CtlCommand[] = [
     usage: 'status',
     summary: 'server status, with the current alarms',
     async run(api) {
-      const status = (await api.call('GET', '/status')) as object;
-      const { items } = await api.call<{ readonly items: unknown }>('GET', '/alarms');
+      const status = await api.call('get /status');
+      const { items } = await api.call('get /alarms');
       print({ ...status, alarms: items });
     },
   },
   listing({
     usage: 'homes',
     summary: 'the load of each home, if there are several',
-    path: '/homes',
+    route: 'get /homes',
     columns: [
       'home',
       'state',
@@ -84,7 +86,7 @@ export const serverCommands: readonly CtlCommand[] = [
       'peerBacklog',
     ],
     row(item) {
-      const { now, perSecond } = (item.sample ?? {}) as Partial<Sample>;
+      const { now, perSecond } = item.sample ?? {};
       return {
         ...item,
         state: item.isUp ? 'up' : 'no answer',
@@ -107,7 +109,7 @@ export const serverCommands: readonly CtlCommand[] = [
     usage: 'metrics',
     summary: 'all metrics, one per line',
     async run(api, _, { json }) {
-      const answer = await api.call<{ readonly items: readonly MetricAnswer[] }>('GET', '/metrics');
+      const answer = await api.call('get /metrics');
       if (json !== undefined) print(answer);
       else process.stdout.write(table(answer.items.flatMap(rowsOf), ['name', 'labels', 'value']));
     },
@@ -115,7 +117,7 @@ export const serverCommands: readonly CtlCommand[] = [
   listing({
     usage: 'limits',
     summary: 'the limits, how much of each is used, and how often it was hit',
-    path: '/limits',
+    route: 'get /limits',
     columns: ['key', 'value', 'used', 'hits'],
   }),
   {
@@ -125,19 +127,27 @@ export const serverCommands: readonly CtlCommand[] = [
       const [texts] = given as unknown as [readonly string[]];
       const changes = Object.entries(assignments(texts, expected));
       const limits = changes.map(([name, value]) => [name.replace(/^limits\./, ''), Number(value)]);
-      await api.call('PATCH', '/limits', {}, Object.fromEntries(limits));
+      await api.call('patch /limits', { body: Object.fromEntries(limits) });
     },
   },
-  showing('config', 'configuration in use, without secrets', '/config'),
+  {
+    usage: 'config',
+    summary: 'configuration in use, without secrets',
+    run: async api => print(await api.call('get /config')),
+  },
   listing({
     usage: 'values',
     summary: 'each configuration key with its value and origin',
-    path: '/config/values',
+    route: 'get /config/values',
     columns: ['key', 'value', 'source'],
-    row: shown,
+    row: ({ value, ...row }) => ({ ...row, value: JSON.stringify(value) }),
   }),
-  reading('check', 'GET', 'what a reload would change'),
-  reading('reload', 'POST', 'reads the configuration, certificates, users and rules again'),
+  reading('check', 'get /config/check', 'what a reload would change'),
+  reading(
+    'reload',
+    'post /config/reload',
+    'reads the configuration, certificates, users and rules again',
+  ),
   {
     ...auditListing(),
     run: (api, given, { details, ...values }) =>
@@ -145,17 +155,17 @@ export const serverCommands: readonly CtlCommand[] = [
   },
 ];
 
-function auditListing(...moreColumns: string[]): CtlCommand {
+function auditListing(...moreColumns: 'details'[]): CtlCommand {
   return listing({
     usage: 'audit',
     summary: 'who changed what, the newest first',
-    path: '/audit',
+    route: 'get /audit',
     columns: ['time', 'who', 'address', 'method', 'path', 'status', ...moreColumns],
     options: [
       ...paging,
       option('--search <text>', 'part of the author or of the change in words'),
       option('--details', 'also say each change in words, with its values'),
     ],
-    row: entry => ({ ...entry, details: auditLine(entry as unknown as AuditEntry) }),
+    row: entry => ({ ...entry, details: auditLine(entry) }),
   });
 }

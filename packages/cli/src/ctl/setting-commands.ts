@@ -1,22 +1,22 @@
 /** The `ctl` commands for stored settings: rule sets, and all kinds as one TOML file. */
-import type {
-  MeAnswer,
-  SettingDocument,
-  SettingName,
-  SettingsAnswer,
-  StoredSetting,
-} from '@godwit/admin';
+import type { SettingDocument, SettingName, SettingsAnswer, StoredSetting } from '@godwit/admin';
 import type { SettingInFile } from '@godwit/server/config';
 import { UsageError } from '../usage-error.ts';
 import { type AdminClient, ApiError } from './admin-client.ts';
-import { type CtlCommand, type CtlValues, listing, option, print, say } from './ctl-command.ts';
+import {
+  type CtlCommand,
+  type CtlValues,
+  listing,
+  option,
+  print,
+  say,
+  userInput,
+} from './ctl-command.ts';
 import { inputText } from './input-text.ts';
-import { pathSegment } from './path-segment.ts';
 
 const dryRun = option('--dry-run', 'only show what would change, and who would lose rights');
 const shownClientsMax = 10;
 const keyOf = ({ kind, name }: SettingName): string => `${kind}/${name}`;
-const ruleSetPath = (name: string): string => `/rule-sets/${pathSegment(name)}`;
 /** The configuration's schema is slow to load, so other commands must not wait for it. */
 const loadToml = () => import('@godwit/server/config');
 
@@ -50,7 +50,7 @@ export const settingCommands: readonly CtlCommand[] = [
   listing({
     usage: 'rule-sets',
     summary: 'the stored rule sets',
-    path: '/rule-sets',
+    route: 'get /rule-sets',
     columns: ['name', 'rules', 'description'],
     options: [
       option('--limit <count>', 'items at most; 100 by default'),
@@ -63,7 +63,7 @@ export const settingCommands: readonly CtlCommand[] = [
     usage: 'rule-set <name>',
     summary: 'prints a rule set as TOML, to edit and apply',
     async run(api, [name], { json }) {
-      const found = await api.call<StoredSetting>('GET', ruleSetPath(name));
+      const found = await api.call('get /rule-sets/{name}', { params: { name } });
       if (json !== undefined) return print(found);
       process.stdout.write((await loadToml()).settingsToml([{ ...found, kind: 'rule-sets' }]));
     },
@@ -73,8 +73,8 @@ export const settingCommands: readonly CtlCommand[] = [
     summary: 'removes a rule set',
     options: [dryRun],
     async run(api, [name], values) {
-      const query = { dryRun: values.dryRun && 'true' };
-      const outcome = await api.call<SettingsAnswer>('DELETE', ruleSetPath(name), query);
+      const query = { dryRun: userInput(values.dryRun) };
+      const outcome = await api.call('delete /rule-sets/{name}', { params: { name }, query });
       if (values.json !== undefined) print(outcome);
       else sayImpact(outcome);
     },
@@ -98,9 +98,9 @@ async function apply(api: AdminClient, file: string, values: CtlValues): Promise
     return { kind, name, document, ifMatch: stored.get(keyOf(one))?.etag ?? null };
   });
   const send = (dryRun: boolean): Promise<SettingsAnswer> =>
-    (
-      api.call('POST', '/settings', { dryRun: `${dryRun}` }, { items }) as Promise<SettingsAnswer>
-    ).catch(error => Promise.reject(withLines(error, inFile)));
+    api
+      .call('post /settings', { query: { dryRun }, body: { items } })
+      .catch(error => Promise.reject(withLines(error, inFile)));
   const tried = await send(true);
   if (values.json !== undefined) return print(values.dryRun ? tried : await send(false));
   const changes = tried.changes.filter(({ action }) => action !== 'unchanged');
@@ -118,11 +118,11 @@ async function apply(api: AdminClient, file: string, values: CtlValues): Promise
 }
 
 async function storedSettings(api: AdminClient): Promise<readonly StoredSetting[]> {
-  return (await api.call<{ items: StoredSetting[] }>('GET', '/settings')).items;
+  return (await api.call('get /settings')).items;
 }
 
 async function mayWrite(api: AdminClient): Promise<boolean> {
-  return (await api.call<MeAnswer>('GET', '/me')).scopes.includes('write');
+  return (await api.call('get /me')).scopes.includes('write');
 }
 
 /** Gives the server's complaints their lines in the file. */

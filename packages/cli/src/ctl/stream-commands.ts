@@ -1,9 +1,10 @@
 /** The commands of `godwit ctl` for streams, their history, and work queues. */
 import { once } from 'node:events';
+import type { ApiAnswer } from '@godwit/admin/internal';
 import type { Replayed, StreamInfo } from '@godwit/broker';
 import { sleep, systemClock } from '@godwit/runtime';
 import { UsageError } from '../usage-error.ts';
-import type { AdminClient, Query } from './admin-client.ts';
+import type { AdminClient } from './admin-client.ts';
 import {
   type CtlCommand,
   type CtlOption,
@@ -12,9 +13,10 @@ import {
   option,
   print,
   say,
+  userInput,
 } from './ctl-command.ts';
-import { type HistoryItem, historyFormats } from './history-formats.ts';
-import { type Row, table } from './table.ts';
+import { historyFormats } from './history-formats.ts';
+import { table } from './table.ts';
 
 export const rangeOptions: readonly CtlOption[] = [
   option('--stream <name>', 'the stream to read'),
@@ -34,7 +36,7 @@ export const streamCommands: readonly CtlCommand[] = [
   listing({
     usage: 'streams',
     summary: 'lists the streams',
-    path: '/streams',
+    route: 'get /streams',
     columns: ['name', 'state', 'filter', 'messages', 'bytes', 'oldest', 'readers', 'lag'],
     row: item => ({ ...item, oldest: timeOf(item.oldestAtMs), lag: item.lagMessages }),
   }),
@@ -53,7 +55,7 @@ export const streamCommands: readonly CtlCommand[] = [
   listing({
     usage: 'queues',
     summary: 'lists the work queues',
-    path: '/queues',
+    route: 'get /queues',
     columns: ['name', 'state', 'filter', 'waiting', 'in flight', 'oldest', 'workers', 'dead'],
     row: item => ({
       ...item,
@@ -67,8 +69,7 @@ export const streamCommands: readonly CtlCommand[] = [
     usage: 'jobs <queue>',
     summary: 'lists the waiting jobs of a queue without taking them, the oldest first',
     options: [option('--limit <count>', 'jobs at most; 100 by default')],
-    run: (api, [name], values) =>
-      printJobs(api, `/queues/${encodeURIComponent(name)}/jobs`, values, ['state']),
+    run: (api, [name], values) => printJobs(api, 'jobs', name, values),
   },
   {
     usage: 'job <queue> <number> [action]',
@@ -82,19 +83,26 @@ export const streamCommands: readonly CtlCommand[] = [
     options: [option('--dead', 'its dead letters instead')],
     run: (api, [name], values) =>
       values.dead === undefined
-        ? actOnQueue(api, name, ['POST', 'purge', 'jobs deleted'], values)
-        : actOnQueue(api, name, ['DELETE', 'dead-letters', 'dead letters deleted'], values),
+        ? printCount(
+            api.call('post /queues/{name}/purge', { params: { name } }),
+            'jobs deleted',
+            values,
+          )
+        : printCount(
+            api.call('delete /queues/{name}/dead-letters', { params: { name } }),
+            'dead letters deleted',
+            values,
+          ),
   },
   removal('queue', 'stops a stored queue; deletes the jobs of one that is gone'),
 ];
 
-export async function actOnQueue(
-  api: AdminClient,
-  name: string,
-  [method, path, words]: readonly [string, string, string],
+export async function printCount(
+  request: Promise<{ readonly count: number }>,
+  words: string,
   { json }: CtlValues,
 ): Promise<void> {
-  const answer = await api.call<Row>(method, `/queues/${encodeURIComponent(name)}/${path}`);
+  const answer = await request;
   if (json === undefined) say(`${words}: ${answer.count}`);
   else print(answer);
 }
@@ -105,22 +113,33 @@ async function actOnJob(
   values: CtlValues,
 ): Promise<void> {
   const [list, noun] =
-    values.dead === undefined ? ['jobs', 'job'] : ['dead-letters', 'dead letter'];
+    values.dead === undefined
+      ? (['jobs', 'job'] as const)
+      : (['dead-letters', 'dead letter'] as const);
   if (!/^[1-9]\d{0,14}$/.test(offset)) {
     throw new UsageError(
       `the number is '${offset}'; expected one from "godwit ctl jobs" or "godwit ctl dead"`,
     );
   }
-  const path = `${list}/${offset}`;
+  const params = { name, offset };
   if (action === 'retry')
-    return await actOnQueue(api, name, ['POST', `${path}/retry`, `${noun}s retried`], values);
+    return await printCount(
+      api.call(`post /queues/{name}/${list}/{offset}/retry`, { params }),
+      `${noun}s retried`,
+      values,
+    );
   if (action === 'delete')
-    return await actOnQueue(api, name, ['DELETE', path, `${noun}s deleted`], values);
+    return await printCount(
+      api.call(`delete /queues/{name}/${list}/{offset}`, { params }),
+      `${noun}s deleted`,
+      values,
+    );
   if (action !== undefined)
     throw new UsageError(`the action is '${action}'; expected retry or delete`);
-  const { items } = (await api.call('GET', `/queues/${encodeURIComponent(name)}/${list}`, {
-    offset,
-  })) as { items: Row[] };
+  const { items } = await api.call(`get /queues/{name}/${list}`, {
+    params,
+    query: { offset: Number(offset) },
+  });
   if (items.length === 0) {
     const hint = values.dead ? '' : '; dead letters have numbers of their own, and need --dead';
     throw new Error(`the queue ${name} has no ${noun} ${offset}${hint}`);
@@ -129,18 +148,20 @@ async function actOnJob(
 }
 
 export function printDeadJobs(api: AdminClient, name: string, values: CtlValues): Promise<void> {
-  return printJobs(api, `/queues/${encodeURIComponent(name)}/dead-letters`, values, []);
+  return printJobs(api, 'dead-letters', name, values);
 }
 
 async function printJobs(
   api: AdminClient,
-  path: string,
+  list: 'jobs' | 'dead-letters',
+  name: string,
   values: CtlValues,
-  more: readonly string[],
 ): Promise<void> {
-  const answer = await api.call<{
-    items: Row[];
-  }>('GET', path, { limit: String(values.limit ?? 100) });
+  const answer = await api.call(`get /queues/{name}/${list}`, {
+    params: { name },
+    query: { limit: userInput(values.limit) },
+  });
+  const more = list === 'jobs' ? ['state'] : [];
   const rows = answer.items.map(item => ({
     ...item,
     number: item.offset,
@@ -158,11 +179,14 @@ async function printJobs(
 export async function replayInto(api: AdminClient, flow: string, values: CtlValues): Promise<void> {
   const { stream, from, to, json } = values;
   if (stream === undefined) throw new UsageError('replay needs --stream <name>');
-  const path = `/flows/${encodeURIComponent(flow)}/replay`;
+
   let count = 0;
   let hasWaited = false;
   for (let cursor: string | null | undefined; cursor !== null; ) {
-    const step = await api.call<Replayed>('POST', path, {}, { stream, from, to, cursor });
+    const step: Replayed = await api.call('post /flows/{name}/replay', {
+      params: { name: flow },
+      body: { stream: String(stream), from: userInput(from), to: userInput(to), cursor },
+    });
     count += step.count;
     cursor = step.next;
     if (!step.isFull) continue;
@@ -181,7 +205,7 @@ function removal(kind: 'stream' | 'queue', summary: string): CtlCommand {
     alias: `${kind}-remove`,
     summary,
     async run(api, [name], { json }) {
-      const answer = await api.call<Row>('DELETE', `/${kind}s/${encodeURIComponent(name)}`);
+      const answer = await api.call(`delete /${kind}s/{name}`, { params: { name } });
       if (json !== undefined) print(answer);
       else if (answer.state === 'deleted') say('deleted');
       else say('stopped; run this command again to delete its messages');
@@ -199,14 +223,23 @@ async function printHistory(api: AdminClient, filter: string, values: CtlValues)
     throw new UsageError(`--limit is '${limit}'; expected a whole number from 1`);
   }
   const stream = values.stream ?? (await streamOf(api, filter));
-  const path = `/streams/${encodeURIComponent(String(stream))}/messages`;
+
   const order = values.newestFirst === undefined ? 'oldest' : 'newest';
   for (let cursor: string | null | undefined; cursor !== null && left > 0; ) {
-    const query = { filter, from, to, order, cursor, limit: `${Math.min(left, pageMessagesMax)}` };
-    const page = await api.call<{
-      items: HistoryItem[];
-      next: string | null;
-    }>('GET', path, query as Query);
+    const page: ApiAnswer<'get /streams/{name}/messages'> = await api.call(
+      'get /streams/{name}/messages',
+      {
+        params: { name: String(stream) },
+        query: {
+          filter,
+          from: userInput(from),
+          to: userInput(to),
+          order,
+          cursor,
+          limit: Math.min(left, pageMessagesMax),
+        },
+      },
+    );
     const text =
       (cursor === undefined ? format.heading : '') + page.items.map(format.line).join('');
     if (!process.stdout.write(text)) await once(process.stdout, 'drain');
@@ -217,7 +250,7 @@ async function printHistory(api: AdminClient, filter: string, values: CtlValues)
 
 /** The stream that keeps all topics of a filter, or else the only one that keeps some of them. */
 async function streamOf(api: AdminClient, filter: string): Promise<string> {
-  const { items } = await api.call<{ items: StreamInfo[] }>('GET', '/streams');
+  const { items } = await api.call('get /streams');
   const having = (part: Part): StreamInfo[] =>
     items.filter(one => one.filter !== null && partKept(one.filter, filter) === part);
   const [whole] = having('all').sort(

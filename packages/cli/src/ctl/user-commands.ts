@@ -1,5 +1,6 @@
 /** The `ctl` commands for users and their own rights. */
 import type { UserAnswer, UserRights } from '@godwit/admin';
+import type { ApiBody } from '@godwit/admin/internal';
 import {
   isUnusableName,
   loginsText,
@@ -23,10 +24,9 @@ import {
   say,
 } from './ctl-command.ts';
 import { keepOldOption, keptUntilMs } from './keep-old.ts';
-import { pathSegment } from './path-segment.ts';
 import { table } from './table.ts';
 
-const userPath = (name: string): string => `/users/${pathSegment(name)}`;
+type Rule = Readonly<Record<string, unknown>>;
 
 const presetNames = presets.flatMap(({ name }) => name ?? []).join(', ');
 
@@ -48,19 +48,19 @@ export const userCommands: readonly CtlCommand[] = [
   listing({
     usage: 'users',
     summary: 'stored users, and the users of password files',
-    path: '/users',
+    route: 'get /users',
     columns: ['name', 'groups', 'note'],
     options: [
       ...paging,
       option('--search <text>', 'part of the name'),
       option('--expiring', 'only users whose certificate or old password ends soon'),
     ],
-    row: row => ({ ...row, note: noteOf(row as unknown as UserAnswer) }),
+    row: row => ({ ...row, note: noteOf(row) }),
   }),
   {
     usage: 'user <name>',
     summary: 'shows a user with rights and attributes',
-    run: async (api, [name]) => print(await api.call('GET', userPath(name))),
+    run: async (api, [name]) => print(await api.call('get /users/{name}', { params: { name } })),
   },
   {
     usage: 'rights <name>',
@@ -75,7 +75,7 @@ export const userCommands: readonly CtlCommand[] = [
     async run(api, [name], values) {
       const fields = fieldsOf(name, values);
       const secret = await passwordOf(api, values);
-      await api.call('POST', '/users', {}, { name, ...fields, ...secret }).catch(error => {
+      await api.call('post /users', { body: { name, ...fields, ...secret } }).catch(error => {
         const isConflict = error instanceof ApiError && error.status === 409;
         if (isConflict && error.issues[0]?.field === 'name')
           error.message += '; to change it, run "godwit ctl change-user"';
@@ -103,7 +103,10 @@ export const userCommands: readonly CtlCommand[] = [
         values.generate || values.keepOld || !isOtherChange
           ? await passwordOf(api, values)
           : undefined;
-      await api.call('PATCH', userPath(name), {}, { ...fields, ...secret, oldPasswordUntilMs });
+      await api.call('patch /users/{name}', {
+        params: { name },
+        body: { ...fields, ...secret, oldPasswordUntilMs },
+      });
       if (values.generate) say(secret!.password);
     },
   },
@@ -112,8 +115,10 @@ export const userCommands: readonly CtlCommand[] = [
     summary: 'removes a user, whose clients are disconnected and whose sessions end',
     async run(api, [name]) {
       // The removal reports a missing user itself, and a login may be allowed only to write.
-      const rights = await api.call('GET', `${userPath(name)}/rights`).catch(() => ({}));
-      await api.call('DELETE', userPath(name));
+      const rights = await api
+        .call('get /users/{name}/rights', { params: { name } })
+        .catch(() => ({}));
+      await api.call('delete /users/{name}', { params: { name } });
       const warning = removalWarning(rights as UserRights);
       if (warning !== '') process.stderr.write(`warning: ${warning}\n`);
     },
@@ -125,7 +130,7 @@ async function passwordOf(
   { generate }: CtlValues,
 ): Promise<{ password: string; isRandom?: true }> {
   // Nobody should type a password twice, and only then hear that they are not signed in.
-  if (!generate && process.stdin.isTTY) await api.call('GET', '/me');
+  if (!generate && process.stdin.isTTY) await api.call('get /me');
   if (!generate) return { password: await promptedPassword() };
   return { password: (await import('@godwit/auth')).generatePassword(), isRandom: true };
 }
@@ -145,9 +150,7 @@ function noteOf({ file, disabled, oldPassword, certificates = [] }: UserAnswer):
 
 async function showRights(api: AdminClient, name: string, values: CtlValues): Promise<void> {
   const query = { listener: values.listener as string | undefined };
-  const rights = (await api.call('GET', `${userPath(name)}/rights`, query)) as UserRights & {
-    disabled: boolean;
-  };
+  const rights = await api.call('get /users/{name}/rights', { params: { name }, query });
   if (values.json !== undefined) return print(rights);
   if (rights.disabled) say('The user is disabled, and cannot connect.');
   const { logins = [] } = rights;
@@ -172,7 +175,10 @@ function showRules(rights: UserRights): void {
 }
 
 /** The fields that the options set. @throws UsageError */
-function fieldsOf(name: string, values: CtlValues): object {
+function fieldsOf(
+  name: string,
+  values: CtlValues,
+): Omit<ApiBody<'post /users'>, 'name' | 'password'> {
   const { group, preset, allow, deny, attr, clientId, disable, enable } = values;
   if (disable && enable) throw new UsageError('expected either --disable or --enable');
   const texts = (list: CtlValues[string]): string[] =>
@@ -187,12 +193,12 @@ function fieldsOf(name: string, values: CtlValues): object {
     ...(group && { groups: texts(group) }),
     ...((preset ?? allow ?? deny) && { rules }),
     ...(attr && { attributes: assignments(texts(attr), fault) }),
-    ...(clientId !== undefined && { clientId: clientId || null }),
+    ...(clientId !== undefined && { clientId: String(clientId) || null }),
     ...((disable ?? enable) && { disabled: disable === true }),
   };
 }
 
-function presetRules(preset: string, user: string): readonly object[] {
+function presetRules(preset: string, user: string): readonly Rule[] {
   const rules = presets.find(({ name }) => name === preset)?.rules;
   if (rules === undefined)
     throw new UsageError(`--preset ${preset}: expected one of ${presetNames}`);
@@ -201,7 +207,7 @@ function presetRules(preset: string, user: string): readonly object[] {
   return rules;
 }
 
-function ruleOf(verdict: 'allow' | 'deny', text: string): object {
+function ruleOf(verdict: 'allow' | 'deny', text: string): Rule {
   const [, actions, topics] = /^([a-z,]+):(.+)$/s.exec(text) ?? [];
   if (actions === undefined)
     throw new UsageError(

@@ -79,7 +79,7 @@ async function find(typed: string): Promise<void> {
   const [sessions, refused, offline, departed, retained] = await Promise.all([
     api.clients(query).catch(none),
     api.refused(query).catch(none),
-    api.offlineClients({ ...query, leftovers: 'false' }).catch(none),
+    api.offlineClients({ ...query, leftovers: false }).catch(none),
     api.departures(query).catch(none),
     api.findRetained({ search: typed }, [], hitsMax).catch(() => []),
   ]);

@@ -1,4 +1,6 @@
 /** Asks the HTTP API of a server in a test. */
+
+import { checkedFetch } from '@godwit/testkit/internal';
 import type { Server } from '../server.ts';
 
 /** Parsed JSON, untyped for the convenience of tests. */
@@ -11,7 +13,7 @@ export async function callApi(
   path: string,
   body?: object,
 ): Promise<readonly [status: number, answer: Json]> {
-  const response = await fetch(`${server.adminUrl}/api/v1${path}`, {
+  const response = await checkedFetch(`${server.adminUrl}/api/v1${path}`, {
     method,
     headers: { 'content-type': 'application/json' },
     ...(body !== undefined && { body: JSON.stringify(body) }),

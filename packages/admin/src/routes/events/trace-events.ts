@@ -14,13 +14,25 @@ export interface TraceQuery extends TraceFilter {
   readonly seconds: number;
 }
 
-export const traceQuery: z.ZodType<TraceQuery> = z.strictObject({
+export const traceQuery = z.strictObject({
   clientId: text,
   username: text,
   address: text,
-  topic: text,
-  packets: z.coerce.number().int().min(1).max(100_000).default(1_000),
-  seconds: z.coerce.number().int().min(1).max(3_600).default(60),
+  topic: text.describe('Selects the PUBLISH packets whose topic matches this filter.'),
+  packets: z.coerce
+    .number()
+    .int()
+    .min(1)
+    .max(100_000)
+    .default(1_000)
+    .describe('The trace ends after this many packets.'),
+  seconds: z.coerce
+    .number()
+    .int()
+    .min(1)
+    .max(3_600)
+    .default(60)
+    .describe('The trace ends after this time.'),
 });
 
 /** @throws Problem if the filter is empty or its topic filter is invalid */

@@ -5,7 +5,7 @@ import { z } from 'zod';
 import { noteChanges } from '../../audit-entry.ts';
 import type { List } from '../../http/pager.ts';
 import { Problem } from '../../http/problem.ts';
-import { type ApiRoute, type RouteInput, route } from '../../http/route.ts';
+import { type RouteInput, route } from '../../http/route.ts';
 import { done } from '../done.ts';
 import { home } from '../home-field.ts';
 import { pageOf, pageQuery } from '../paging.ts';
@@ -25,7 +25,7 @@ export function banList(bans: readonly Ban[], search = ''): List<Ban> {
   return { name: 'bans', items: () => bans, isWanted };
 }
 
-export const banRoutes: readonly ApiRoute[] = [
+export const banRoutes = [
   route({
     method: 'get',
     path: '/bans',

@@ -6,9 +6,10 @@ import { noteChanges } from '../../audit-entry.ts';
 import type { LimitAnswer } from '../../broker-answers.ts';
 import type { ConfigReport, Configuration, ConfigValue } from '../../configuration.ts';
 import { Problem } from '../../http/problem.ts';
-import { type ApiRoute, route } from '../../http/route.ts';
+import { route } from '../../http/route.ts';
 import { limitUses } from '../../stats/limit-uses.ts';
 import { done } from '../done.ts';
+import { home } from '../home-field.ts';
 
 const key = z.string().describe('As `limits.inflightMax`, `listeners.0.port`.');
 const isLive = z.boolean().describe('Whether a change applies without a restart.');
@@ -30,6 +31,7 @@ const report = z.object({
     .describe('Configuration errors. If there are any, nothing is applied.'),
   changes: z.array(
     z.object({
+      home,
       key,
       before: z.unknown().describe('Null where there was none.'),
       after: z.unknown(),
@@ -38,7 +40,7 @@ const report = z.object({
   ),
 });
 
-export const configRoutes: readonly ApiRoute[] = [
+export const configRoutes = [
   route({
     method: 'get',
     path: '/config',

@@ -1,7 +1,5 @@
 /** The API's fields for credentials that end. */
 import { z } from 'zod';
-import type { UserCertificate } from '../../admin-system.ts';
-import type { Lifetime } from '../../certificates.ts';
 
 const time = z
   .int()
@@ -9,9 +7,9 @@ const time = z
   .max(Date.UTC(10_000, 0) - 1);
 const dates = { validFromMs: time, expiresAtMs: time };
 
-export const lifetime: z.ZodType<Lifetime> = z.object(dates);
+export const lifetime = z.object(dates);
 
-export const userCertificate: z.ZodType<UserCertificate> = z.strictObject({
+export const userCertificate = z.strictObject({
   fingerprint256: z
     .string()
     .regex(/^([\dA-F]{2}:){31}[\dA-F]{2}$/)
@@ -19,7 +17,7 @@ export const userCertificate: z.ZodType<UserCertificate> = z.strictObject({
   ...dates,
 });
 
-export const oldPasswordUntilMs: z.ZodOptional<z.ZodNullable<z.ZodInt>> = time
+export const oldPasswordUntilMs = time
   .nullable()
   .optional()
   .describe('The wall time until which a replaced password holds. Null ends it now.');

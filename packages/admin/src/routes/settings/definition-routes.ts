@@ -4,17 +4,24 @@ import type { KeyTable } from '@godwit/runtime/config-keys';
 import { z } from 'zod';
 import type { AdminSystem } from '../../admin-system.ts';
 import { Problem } from '../../http/problem.ts';
-import { type ApiRoute, route } from '../../http/route.ts';
+import { route } from '../../http/route.ts';
 import { done } from '../done.ts';
 import {
   changeSetting,
   dryRunQuery,
   putSetting,
+  settingOutcome,
   storedFields,
   storedShape,
 } from './setting-routes.ts';
 
 type Noun = 'stream' | 'queue';
+
+type ShapeOf<Fields> = {
+  [Key in Exclude<keyof Fields, 'name'>]: undefined extends Fields[Key]
+    ? z.ZodOptional<z.ZodType<Fields[Key]>>
+    : z.ZodType<Fields[Key]>;
+};
 
 interface Listed {
   readonly name: string;
@@ -22,13 +29,18 @@ interface Listed {
 }
 
 /** The fields that show the settings of a stream or queue. They are null once it is gone. */
-export function settingsShape({ name: _, ...keys }: KeyTable): z.ZodRawShape {
-  const fields = Object.entries(keys).map(([name, { type }]) => {
-    if (type.kind === 'word') return [name, z.enum(type.words).nullable()];
-    if (type.kind === 'boolean') return [name, z.boolean().nullable()];
-    return [name, (type.kind === 'integer' ? z.int() : z.string()).nullable()];
-  });
+export function settingsShape<Settings>({ name: _, ...keys }: KeyTable): ShapeOf<Settings> {
+  const fields = Object.entries(keys).map(([name, { type, help = '' }]) => [
+    name,
+    schemaOf(type).nullable().describe(help),
+  ]);
   return Object.fromEntries(fields);
+}
+
+function schemaOf(type: KeyTable[string]['type']): z.ZodType {
+  if (type.kind === 'word') return z.enum(type.words);
+  if (type.kind === 'boolean') return z.boolean();
+  return type.kind === 'integer' ? z.int() : z.string();
 }
 
 /** @throws Problem 404 */
@@ -48,9 +60,12 @@ export function withOrigin<T extends Listed>(
   return { ...one, isStored: settings?.get({ kind: `${noun}s`, name: one.name }) !== undefined };
 }
 
-export function definitionRoutes(noun: Noun, shape: z.ZodRawShape): ApiRoute[] {
+export function definitionRoutes<Name extends Noun, Shape extends z.ZodRawShape>(
+  noun: Name,
+  shape: Shape,
+) {
   const kind = `${noun}s` as const;
-  const path = `/${kind}/{name}`;
+  const path = `/${kind}/{name}` as const;
   return [
     route({
       method: 'get',
@@ -58,10 +73,12 @@ export function definitionRoutes(noun: Noun, shape: z.ZodRawShape): ApiRoute[] {
       summary: `Shows one ${noun}.`,
       scope: 'read',
       answer: z.object({ ...shape, ...storedShape }),
-      run: async (input, system) => ({
-        ...withOrigin(system, noun, named(system.broker, noun, input.params.name)),
-        ...(await storedFields(input, system, kind)),
-      }),
+      // The compiler cannot compare a value with a generic shape. The route of the list checks that shape.
+      run: async (input, system) =>
+        ({
+          ...withOrigin(system, noun, named(system.broker, noun, input.params.name)),
+          ...(await storedFields(input, system, kind)),
+        }) as never,
     }),
     putSetting(kind, `Stores a ${noun} and starts it. A changed ${noun} keeps its messages.`),
     route({
@@ -70,7 +87,11 @@ export function definitionRoutes(noun: Noun, shape: z.ZodRawShape): ApiRoute[] {
       summary: `Makes a stored ${noun} \`gone\`. Deletes a ${noun} that is gone, with its messages.`,
       scope: 'write',
       query: dryRunQuery,
-      answer: z.object({ state: z.enum(['gone', 'deleted']) }),
+      conditions: ['If-Match'],
+      answer: z.object({
+        state: z.enum(['gone', 'deleted']),
+        changes: settingOutcome.shape.changes.optional(),
+      }),
       async run(input, system) {
         const { broker, settings } = system;
         const { name } = input.params;

@@ -2,7 +2,7 @@
 import { z } from 'zod';
 import type { RuleSetSummary } from '../../answers.ts';
 import { Problem } from '../../http/problem.ts';
-import { type ApiRoute, route } from '../../http/route.ts';
+import { route } from '../../http/route.ts';
 import { pageQuery } from '../paging.ts';
 import {
   changeSetting,
@@ -17,7 +17,7 @@ import {
 const missing = (name: string): Problem =>
   new Problem(404, `there is no rule set ${JSON.stringify(name)}`);
 
-export const ruleSetRoutes: readonly ApiRoute[] = [
+export const ruleSetRoutes = [
   route({
     method: 'get',
     path: '/rule-sets',
@@ -33,7 +33,7 @@ export const ruleSetRoutes: readonly ApiRoute[] = [
         z.object({
           name: z.string(),
           description: z.string(),
-          ruleCount: z.int(),
+          ruleCount: z.int().describe('The number of rules.'),
           etag: z.string(),
         }) satisfies z.ZodType<RuleSetSummary>,
       ),
@@ -75,6 +75,7 @@ export const ruleSetRoutes: readonly ApiRoute[] = [
     summary: 'Removes a rule set, and reauthorizes all clients.',
     scope: 'write or access',
     query: dryRunQuery,
+    conditions: ['If-Match'],
     answer: settingOutcome,
     run(input, system) {
       const { name } = input.params;

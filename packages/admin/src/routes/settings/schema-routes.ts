@@ -2,7 +2,7 @@
 import { z } from 'zod';
 import type { SchemaAnswer } from '../../answers.ts';
 import { Problem } from '../../http/problem.ts';
-import { type ApiRoute, route } from '../../http/route.ts';
+import { route } from '../../http/route.ts';
 import {
   changeSetting,
   dryRunQuery,
@@ -18,7 +18,7 @@ const kind = 'schemas';
 const missing = (name: string): Problem =>
   new Problem(404, `there is no schema ${JSON.stringify(name)}`);
 
-export const schemaRoutes: readonly ApiRoute[] = [
+export const schemaRoutes = [
   route({
     method: 'get',
     path: '/schemas',
@@ -29,7 +29,9 @@ export const schemaRoutes: readonly ApiRoute[] = [
         z.object({
           name: z.string(),
           filter: z.string(),
-          onMismatch: z.enum(['refuse', 'disconnect', 'mark']),
+          onMismatch: z
+            .enum(['refuse', 'disconnect', 'mark'])
+            .describe('What happens to a message that does not match.'),
           isStored: z.boolean().describe('False if it is in the configuration.'),
         }),
       ),
@@ -64,6 +66,7 @@ export const schemaRoutes: readonly ApiRoute[] = [
     summary: 'Removes a stored schema.',
     scope: 'write',
     query: dryRunQuery,
+    conditions: ['If-Match'],
     answer: settingOutcome,
     run(input, system) {
       const setting = { kind, name: input.params.name };

@@ -4,7 +4,7 @@ import type { AdminSystem } from '../../admin-system.ts';
 import type { SettingsAnswer, StoredAnswer } from '../../answers.ts';
 import { type AuditChange, noteChanges } from '../../audit-entry.ts';
 import { Problem, type ProblemStatus } from '../../http/problem.ts';
-import { type ApiRoute, type RouteInput, route } from '../../http/route.ts';
+import { type RouteInput, route } from '../../http/route.ts';
 import type { Permission } from '../../http/scope.ts';
 import type {
   SettingChange,
@@ -15,11 +15,11 @@ import type {
 
 export const ruleSetKind = 'rule-sets';
 
-export const settingDocument: z.ZodType<SettingDocument> = z
+export const settingDocument = z
   .record(z.string(), z.unknown())
   .describe('The keys of the matching TOML table, without `name`.');
 
-export const dryRunQuery: z.ZodType<{ dryRun?: boolean | undefined }> = z.strictObject({
+export const dryRunQuery = z.strictObject({
   dryRun: z.stringbool().optional().describe('Only check, and report what would happen.'),
 });
 
@@ -33,14 +33,16 @@ const impact = z.object({
       z.object({
         clientId: z.string(),
         username: z.string().nullable(),
-        isDisconnected: z.boolean(),
-        lost: z.array(z.object({ action: z.string(), topic: z.string() })),
+        isDisconnected: z.boolean().describe('Whether it would be disconnected.'),
+        lost: z
+          .array(z.object({ action: z.string(), topic: z.string() }))
+          .describe('The rights that it would lose.'),
       }),
     )
     .describe('The first 100, each with subscriptions, will and recent topics that it would lose.'),
 });
 
-export const settingOutcome: z.ZodType<Pick<SettingsAnswer, 'changes'>> = z.object({
+export const settingOutcome = z.object({
   changes: z.array(
     z.object({
       ...named,
@@ -53,13 +55,13 @@ export const settingOutcome: z.ZodType<Pick<SettingsAnswer, 'changes'>> = z.obje
 });
 
 /** The fields that {@link storedFields} adds to the answer about one flow, stream or queue. */
-export const storedShape: z.ZodRawShape = {
+export const storedShape = {
   document: settingDocument.nullable().describe('Null unless it is stored.'),
   etag: z.string().nullable(),
   place: z.string().nullable().describe('Its line in the file, which makes it read-only.'),
 };
 
-export const settingRoutes: readonly ApiRoute[] = [
+export const settingRoutes = [
   route({
     method: 'get',
     path: '/settings',
@@ -111,13 +113,18 @@ export const settingRoutes: readonly ApiRoute[] = [
 ];
 
 /** `PUT /KIND/{name}` */
-export function putSetting(kind: string, summary: string, scope: Permission = 'write'): ApiRoute {
+export function putSetting<Kind extends string>(
+  kind: Kind,
+  summary: string,
+  scope: Permission = 'write',
+) {
   return route({
     method: 'put',
     path: `/${kind}/{name}`,
     summary,
     scope,
     query: dryRunQuery,
+    conditions: ['If-Match', 'If-None-Match'],
     body: settingDocument,
     answer: settingOutcome,
     run: (input, system) => changeSetting(input, system, kind, input.body),

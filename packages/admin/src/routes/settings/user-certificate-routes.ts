@@ -3,7 +3,7 @@ import { z } from 'zod';
 import type { AdminSystem, UserCertificate, UserChange, UserInfo } from '../../admin-system.ts';
 import { noteChanges } from '../../audit-entry.ts';
 import { Problem } from '../../http/problem.ts';
-import { type ApiRoute, type RouteInput, route } from '../../http/route.ts';
+import { type RouteInput, route } from '../../http/route.ts';
 import { changeOf, storeWith } from '../../users/user-changes.ts';
 import { done } from '../done.ts';
 import { userCertificate } from './credential-fields.ts';
@@ -13,7 +13,7 @@ const answer = z.object({
 });
 const digitsOf = (fingerprint: string): string => fingerprint.replaceAll(':', '').toUpperCase();
 
-export const userCertificateRoutes: readonly ApiRoute[] = [
+export const userCertificateRoutes = [
   route({
     method: 'post',
     path: '/users/{name}/certificates',

@@ -1,12 +1,12 @@
 /** Routes that import and export the stored users as a spreadsheet. They load the CSV library on demand. */
 import { z } from 'zod';
 import { noteChanges } from '../../audit-entry.ts';
-import { type ApiRoute, route } from '../../http/route.ts';
+import { route } from '../../http/route.ts';
 import { storeOf } from '../../users/user-changes.ts';
 import { done } from '../done.ts';
 import { oldPasswordUntilMs } from './credential-fields.ts';
 
-export const userCsvRoutes: readonly ApiRoute[] = [
+export const userCsvRoutes = [
   route({
     method: 'get',
     path: '/users-csv',
@@ -62,12 +62,19 @@ export const userCsvRoutes: readonly ApiRoute[] = [
         .describe(
           'Passwords that are not hashed yet. Above 0, nothing has changed: repeat the request.',
         ),
-      added: z.int(),
-      changed: z.int(),
-      unchanged: z.int(),
+      added: z.int().describe('The number of new users.'),
+      changed: z.int().describe('The number of changed users.'),
+      unchanged: z.int().describe('The number of users that stay as they are.'),
       generated: z.int().describe('The number of generated passwords.'),
       items: z
-        .array(z.object({ row: z.int(), name: z.string(), isNew: z.boolean(), change: z.string() }))
+        .array(
+          z.object({
+            row: z.int().describe('The row of the file.'),
+            name: z.string(),
+            isNew: z.boolean().describe('Whether the user is added.'),
+            change: z.string().describe('The change in words.'),
+          }),
+        )
         .describe('The changed users, then the new ones.'),
       disconnected: z
         .int()

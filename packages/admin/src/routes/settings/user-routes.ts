@@ -4,7 +4,8 @@ import { z } from 'zod';
 import type { UserInfo } from '../../admin-system.ts';
 import { noteChanges } from '../../audit-entry.ts';
 import { Problem } from '../../http/problem.ts';
-import { type ApiRoute, type RouteInput, route } from '../../http/route.ts';
+import { type RouteInput, route } from '../../http/route.ts';
+import type { UserRight } from '../../user-rights.ts';
 import { changeOf, refuseFileUser, storeOf, storeWith } from '../../users/user-changes.ts';
 import { done } from '../done.ts';
 import { pageQuery } from '../paging.ts';
@@ -49,6 +50,22 @@ const access = z.object({
     .describe('By action: `#` if that is allowed, or else the first three topics.'),
 });
 
+const rights = z.array(
+  z.object({
+    source: z.enum(['user', 'rule-set', 'file']),
+    ruleSet: z.string().nullable(),
+    ruleNumber: z.int().optional().describe('Counted from 1. Absent for a file.'),
+    place: z.string(),
+    groups: z.array(z.string()).describe('The groups that the rule is for.'),
+    isDeny: z.boolean(),
+    actions: z.array(z.string()),
+    topics: z.array(z.string()).describe('With the user’s name and attributes filled in.'),
+    qosMax: z.int(),
+    retain: z.boolean().optional(),
+    shared: z.boolean().optional().describe('About shared subscriptions only, or the others.'),
+  }) as z.ZodType<UserRight>,
+);
+
 const fields = {
   groups: groups.optional(),
   rules: rules.nullable().optional(),
@@ -57,7 +74,7 @@ const fields = {
   disabled,
 };
 
-export const userRoutes: readonly ApiRoute[] = [
+export const userRoutes = [
   route({
     method: 'get',
     path: '/users',
@@ -74,7 +91,9 @@ export const userRoutes: readonly ApiRoute[] = [
       access: z.stringbool().optional().describe('Adds `access` to each user.'),
     }),
     answer: z.object({
-      items: z.array(user.extend({ access: access.optional() })),
+      items: z.array(
+        user.extend({ access: access.optional().describe('A summary of the user’s rights.') }),
+      ),
       next: z.int().nullable(),
       cursor: z.string().nullable().optional(),
       total: z.int(),
@@ -121,28 +140,14 @@ export const userRoutes: readonly ApiRoute[] = [
             listeners: z.array(z.string()).describe('Empty for the listeners without a name.'),
             isSame: z.boolean().describe('Whether the user’s password gives the same rights.'),
             isIssuedOnly: z.boolean().optional().describe('Only issued certificates count.'),
-            isRestricted: z.boolean(),
-            items: z.array(z.unknown()).describe('The rules, in the form of the answer’s `items`.'),
+            isRestricted: z.boolean().describe('False: the user may do all that no rule denies.'),
+            items: rights,
           }),
         )
         .optional()
         .describe('The rights for each way of signing in under this name.'),
       disabled: z.boolean().describe('True: the user may do nothing, whatever the rules say.'),
-      items: z.array(
-        z.object({
-          source: z.enum(['user', 'rule-set', 'file']),
-          ruleSet: z.string().nullable(),
-          ruleNumber: z.int().optional().describe('Counted from 1. Absent for a file.'),
-          place: z.string(),
-          groups: z.array(z.string()).describe('The groups that the rule is for.'),
-          isDeny: z.boolean(),
-          actions: z.array(z.string()),
-          topics: z.array(z.string()).describe('With the user’s name and attributes filled in.'),
-          qosMax: z.int(),
-          retain: z.boolean().optional(),
-          shared: z.boolean().optional(),
-        }),
-      ),
+      items: rights,
     }),
     async run({ params: { name }, query }, system) {
       const stored = system.users?.get(name) as z.infer<typeof user> | undefined;
@@ -181,7 +186,11 @@ export const userRoutes: readonly ApiRoute[] = [
       'Adds or replaces up to 10,000 users with ready hashes, one line of JSON for each. A line with only a hash changes only the hash, and a disabled user stays so.',
     scope: 'write or access',
     bulk: 'lines',
-    body: z.array(z.strictObject({ name: text, hash: text, ...fields })).max(importedMax),
+    body: z
+      .array(
+        z.strictObject({ name: text, hash: text.describe('The hash of the password.'), ...fields }),
+      )
+      .max(importedMax),
     answer: z.object({ count: z.int() }),
     async run({ body, note }, system) {
       const users = storeOf(system);
@@ -208,8 +217,8 @@ export const userRoutes: readonly ApiRoute[] = [
   route({
     method: 'patch',
     path: '/users/{name}',
-    summary:
-      'Changes a user, whose clients are reauthorized. Null clears a field. Honours `If-Match`.',
+    summary: 'Changes a user, whose clients are reauthorized. Null clears a field.',
+    conditions: ['If-Match'],
     scope: 'write or access',
     body: z.strictObject({ password: text.optional(), isRandom, oldPasswordUntilMs, ...fields }),
     answer: user,
@@ -230,8 +239,8 @@ export const userRoutes: readonly ApiRoute[] = [
   route({
     method: 'delete',
     path: '/users/{name}',
-    summary:
-      'Removes a user, whose clients are disconnected and whose sessions end. Honours `If-Match`.',
+    summary: 'Removes a user, whose clients are disconnected and whose sessions end.',
+    conditions: ['If-Match'],
     scope: 'write or access',
     async run({ params: { name }, note, call }, system) {
       const users = storeWith(system, name);

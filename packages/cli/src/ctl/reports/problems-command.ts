@@ -1,27 +1,31 @@
 /** `godwit ctl problems`: the whole record of events as one list. */
-import { alarmCourse, lostAdvice, lostConnections, lostText } from '@godwit/admin/internal';
-import type { RefusalEntry } from '@godwit/broker';
-import type { ClientDepartures, RecordedAlarm } from '@godwit/broker/internal';
+import {
+  type ApiAnswer,
+  type ApiItem,
+  alarmCourse,
+  lostAdvice,
+  lostConnections,
+  lostText,
+} from '@godwit/admin/internal';
+import type { ClientDepartures } from '@godwit/broker/internal';
 import { type AdminClient, ApiError } from '../admin-client.ts';
 import { type CtlCommand, option, print, queryOf, say } from '../ctl-command.ts';
 import { entryText, refusalText } from '../diagnosis-commands.ts';
 
-interface Page<T> {
-  readonly items: readonly T[];
-  readonly next: number | null;
-}
-
 const timeText = (atMs: number): string => new Date(atMs).toISOString();
 
 /** Resolves with null if the broker is too old to record its alarms. */
-export function alarmHistory(api: AdminClient, query = {}): Promise<Page<RecordedAlarm> | null> {
-  return api.call<Page<RecordedAlarm>>('GET', '/alarms/history', query).catch(error => {
+export function alarmHistory(
+  api: AdminClient,
+  query = {},
+): Promise<ApiAnswer<'get /alarms/history'> | null> {
+  return api.call('get /alarms/history', { query }).catch(error => {
     if (error instanceof ApiError && error.status === 404) return null;
     throw error;
   });
 }
 
-function alarmText(alarm: RecordedAlarm): string {
+function alarmText(alarm: ApiItem<'get /alarms/history'>): string {
   const { lastAtMs, severity, name, code = name, message, nextStep } = alarm;
   const head = [timeText(lastAtMs), severity, code, ...alarmCourse(alarm, timeText)].join('  ');
   return entryText([head, message, ...(nextStep ? [`Next step: ${nextStep}`] : [])]);
@@ -48,10 +52,12 @@ export const problemsCommand: CtlCommand = {
       throw new Error(
         'this broker is too old to keep a record of events; try "godwit ctl refused"',
       );
-    const refused = await api.call<Page<RefusalEntry>>('GET', '/refused', query);
-    const lost = await api.call<Page<ClientDepartures>>('GET', '/departures', {
-      ...query,
-      lost: 'true',
+    const refused = await api.call('get /refused', { query });
+    const lost = await api.call('get /departures', {
+      query: {
+        ...query,
+        lost: true,
+      },
     });
     if (values.json) return print({ alarms, refused, lost });
     const entries = [

@@ -1,7 +1,6 @@
 /** The `ctl` commands that report on one topic or one client, as their pages in the dashboard do. */
 
-import type { SessionAnswer } from '@godwit/admin';
-import { offlineDeliveryText, willWithdrawnText } from '@godwit/admin/internal';
+import { type ApiAnswer, offlineDeliveryText, willWithdrawnText } from '@godwit/admin/internal';
 import type { RefusalEntry } from '@godwit/broker';
 import type { ClientDepartures } from '@godwit/broker/internal';
 import { type AdminClient, ApiError } from '../admin-client.ts';
@@ -15,8 +14,7 @@ import {
   say,
 } from '../ctl-command.ts';
 import { refusalText } from '../diagnosis-commands.ts';
-import { pathSegment } from '../path-segment.ts';
-import { type Row, table } from '../table.ts';
+import { table } from '../table.ts';
 import { problemsCommand } from './problems-command.ts';
 import { spanText, valueColumns, withValue } from './retained-text.ts';
 
@@ -47,11 +45,13 @@ async function departuresOf(
   clientId: string,
   isOffline: boolean,
 ): Promise<Items<Departures>> {
-  const recent = await api.call<Items<Departures>>('GET', '/departures', { clientId });
+  const recent = await api.call('get /departures', { query: { clientId } });
   if (!isOffline) return recent;
-  const { items } = await api.call<RowPage>('GET', '/offline-clients', {
-    find: clientId,
-    limit: '1000',
+  const { items } = await api.call('get /offline-clients', {
+    query: {
+      find: clientId,
+      limit: 1000,
+    },
   });
   const left = items.find(one => one.clientId === clientId && one.sinceMs !== null);
   if (left === undefined || recent.items.some(one => one.latest[0].atMs >= Number(left.sinceMs)))
@@ -75,7 +75,7 @@ function departureSection({ items: lists }: Items<Departures>): string {
   ]);
 }
 
-function stateText(session: SessionAnswer | null): string {
+function stateText(session: ApiAnswer<'get /clients/{clientId}'> | null): string {
   if (session === null) return 'Offline, without a session, so no message is kept for it.';
   const { connection, queuedMessages, inflightMessages } = session;
   const state = connection
@@ -106,11 +106,16 @@ export const reportCommands: readonly CtlCommand[] = [
     summary: 'its retained value, who sent it, who gets the topic, and who was refused',
     options: paging,
     async run(api, [topic], values) {
-      const receivers = await readList(api, '/receivers', { ...queryOf(values), topic }, values);
+      const receivers = await readList(
+        api,
+        'get /receivers',
+        { query: { ...queryOf(values), topic } },
+        values,
+      );
       const retained = await api
-        .call<Row>('GET', '/retained/message', { topic })
+        .call('get /retained/message', { query: { topic } })
         .catch(nullIfMissing);
-      const refused = await api.call<Items<RefusalEntry>>('GET', '/refused', { topic });
+      const refused = await api.call('get /refused', { query: { topic } });
       if (values.json) return print({ retained, receivers, refused });
       // An open dashboard gets every topic, and would hide that no device does.
       const items = receivers.items.filter(
@@ -141,9 +146,9 @@ export const reportCommands: readonly CtlCommand[] = [
     summary: "a client's refusals, takeovers, departures and subscriptions, connected or not",
     options: paging,
     async run(api, [clientId], values) {
-      const path = `/clients/${pathSegment(clientId)}`;
-      const session = await api.call<SessionAnswer>('GET', path).catch(nullIfMissing);
-      const refused = await api.call<Items<RefusalEntry>>('GET', '/refused', { clientId });
+      const params = { clientId };
+      const session = await api.call('get /clients/{clientId}', { params }).catch(nullIfMissing);
+      const refused = await api.call('get /refused', { query: { clientId } });
       const departures = await departuresOf(api, clientId, !session?.connection);
       if (session === null && refused.items.length + departures.items.length === 0) {
         const fault = `the client ${JSON.stringify(clientId)} has no session, and no recent refusal or departure`;
@@ -155,8 +160,8 @@ export const reportCommands: readonly CtlCommand[] = [
       }
       const subscriptions = (await readList(
         api,
-        `${path}/subscriptions`,
-        queryOf(values),
+        'get /clients/{clientId}/subscriptions',
+        { params, query: queryOf(values) },
         values,
       ).catch(nullIfMissing)) ?? { items: [] };
       if (values.json) return print({ session, refused, departures, subscriptions });

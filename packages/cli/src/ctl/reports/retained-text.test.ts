@@ -9,6 +9,9 @@ test('a value fits one line, and an unknown age or publisher stays empty', () =>
     [Buffer.alloc(101, 'x'), `${'x'.repeat(100)}…`],
   ] as const) {
     const { age, publisher, value } = withValue({
+      topic: 'a',
+      qos: 0,
+      expiresAtMs: 0,
       setAtSeconds: 0,
       publisher: '',
       payloadBytes: payload.length,

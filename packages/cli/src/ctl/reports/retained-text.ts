@@ -1,7 +1,9 @@
 /** Formats the value and the age of a retained message for one line of a terminal. */
 import { isUtf8 } from 'node:buffer';
+import type { ApiItem } from '@godwit/admin/internal';
 import { systemClock } from '@godwit/runtime';
-import type { Row } from '../table.ts';
+
+type Retained = ApiItem<'get /retained'>;
 
 const lettersMax = 100;
 const units = [
@@ -16,19 +18,21 @@ export function spanText(seconds: number): string {
   return `${Math.max(0, Math.floor(seconds / size))}${unit}`;
 }
 
-export const valueColumns: readonly string[] = ['age', 'publisher', 'value'];
+export const valueColumns = ['age', 'publisher', 'value'] as const;
 
 /** Adds the {@link valueColumns} to a retained message from the API. */
-export function withValue(message: Row): Row {
+export function withValue(
+  message: Retained,
+): Omit<Retained, 'publisher'> & Record<(typeof valueColumns)[number], string | null> {
   const { setAtSeconds, publisher, payloadBase64 = '', payloadBytes } = message;
-  const bytes = Buffer.from(String(payloadBase64), 'base64');
+  const bytes = Buffer.from(payloadBase64, 'base64');
   const text =
     bytes.length > 0 && isUtf8(bytes)
       ? bytes.toString().replace(/\s+/g, ' ')
-      : `(${Number(payloadBytes)} bytes)`;
+      : `(${payloadBytes} bytes)`;
   return {
     ...message,
-    age: setAtSeconds ? spanText(systemClock.wallMs() / 1000 - Number(setAtSeconds)) : null,
+    age: setAtSeconds ? spanText(systemClock.wallMs() / 1000 - setAtSeconds) : null,
     publisher: publisher || null,
     value: text.length > lettersMax ? `${text.slice(0, lettersMax)}…` : text,
   };

@@ -1,6 +1,6 @@
 /** The status of the cluster, as the HTTP API returns it. */
 import type { ClusterStatus } from '@godwit/admin';
-import { request } from './request.ts';
+import { call } from './request.ts';
 
 export type {
   ClusterNodeStatus as ClusterNode,
@@ -10,5 +10,5 @@ export type {
 
 /** Resolves with null for a broker that runs alone. */
 export function loadCluster(signal: AbortSignal): Promise<ClusterStatus | null> {
-  return request('GET', '/cluster', { signal });
+  return call('get /cluster', { signal });
 }

@@ -5,38 +5,38 @@ import type {
   FlowSample,
   FlowTrial as RuleResult,
 } from '@godwit/admin';
-import { request } from './request.ts';
-import type { Document, Stored } from './settings.ts';
+import type { ApiBody } from '@godwit/admin/internal';
+import { call } from './request.ts';
+import type { Document } from './settings.ts';
 
 export const ruleKeys = ['to', 'each', 'when', 'payload', 'key', 'changed', 'becomes'] as const;
 
 export type { DeadLetter, Flow, FlowSample, RuleResult };
 
-const pathOf = (name: string): string => `/flows/${encodeURIComponent(name)}`;
-
 export const flowsApi = {
-  list: (signal: AbortSignal) =>
-    request<{ isCopy: boolean; items: Flow[] }>('GET', '/flows', { signal }),
+  list: (signal: AbortSignal) => call('get /flows', { signal }),
   get: (name: string, signal: AbortSignal) =>
-    request<Flow & Stored & { samples: FlowSample[] }>('GET', pathOf(name), { signal }),
+    call('get /flows/{name}', { params: { name }, signal }),
   act: (name: string, action: 'pause' | 'resume' | 'skip' | 'retry' | 'set-aside') =>
-    request<unknown>('POST', `${pathOf(name)}/${action}`),
-  remove: (name: string) => request<{ warning: string | null }>('DELETE', pathOf(name)),
-  decideCopy: (decision: 'continue' | 'new') =>
-    request<unknown>('POST', '/flows/copy', { body: { decision } }),
+    call(`post /flows/{name}/${action}`, { params: { name } }),
+  remove: (name: string) => call('delete /flows/{name}', { params: { name } }),
+  decideCopy: (decision: 'continue' | 'new') => call('post /flows/copy', { body: { decision } }),
   deadLetters: (flow: string, limit: number, signal: AbortSignal) =>
-    request<{ items: DeadLetter[] }>('GET', '/dead-letters', { query: { flow, limit }, signal }),
-  deleteDeadLetters: (name: string) => request<unknown>('DELETE', `${pathOf(name)}/dead-letters`),
+    call('get /dead-letters', { query: { flow, limit }, signal }),
+  deleteDeadLetters: (name: string) =>
+    call('delete /flows/{name}/dead-letters', { params: { name } }),
   decode: (messages: readonly { topic: string; payloadBase64: string }[]) =>
-    request<{ items: (string | null)[] }>('POST', '/flows/decode', { body: { messages } }),
-  remotes: (signal: AbortSignal) =>
-    request<{ items: { name: string; scheme: string }[] }>('GET', '/remotes', { signal }),
+    call('post /flows/decode', { body: { messages } }),
+  remotes: (signal: AbortSignal) => call('get /remotes', { signal }),
   /** Without `message`, the broker takes the last one of the flow `name`, or a retained one. */
   tryDraft: (
     body: { flow: Document; name?: string; message?: RuleResult['message'] },
     signal: AbortSignal,
-  ) => request<RuleResult>('POST', '/flows/try', { body, signal }),
+  ) => call('post /flows/try', { body, signal }),
   /** Without `message`, the rule is tried on the flow's latest message. */
-  tryRule: (name: string, rule: object, message?: RuleResult['message']) =>
-    request<RuleResult>('POST', `${pathOf(name)}/test`, { body: { rule, message } }),
+  tryRule: (
+    name: string,
+    rule: ApiBody<'post /flows/{name}/test'>['rule'],
+    message?: RuleResult['message'],
+  ) => call('post /flows/{name}/test', { params: { name }, body: { rule, message } }),
 };

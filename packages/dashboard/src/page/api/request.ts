@@ -1,7 +1,15 @@
 /** Sends a request to the HTTP API and handles its errors. */
 
 import type { FieldIssue } from '@godwit/admin';
-import { type Query, queryText } from '../format/query.ts';
+import {
+  type ApiAnswer,
+  type ApiArguments,
+  type RequestParts,
+  type RouteName,
+  requestTarget,
+  type StreamName,
+  type StreamQuery,
+} from '@godwit/admin/internal';
 import { sentence } from '../format/units.ts';
 
 /** The API refused the request or was unreachable (status 0). */
@@ -17,9 +25,7 @@ export class ApiError extends Error {
   }
 }
 
-interface Init {
-  readonly query?: Query | undefined;
-  readonly body?: object | undefined;
+interface Options {
   readonly headers?: Readonly<Record<string, string>>;
   readonly signal?: AbortSignal | undefined;
   /** Gets the headers of the answer. */
@@ -33,15 +39,20 @@ export function onUnauthorized(listener: () => void): void {
   unauthorized.addEventListener('sign-in', listener);
 }
 
-/** The address of a path of the API, as `/clients`. */
-export function apiUrl(path: string, query: Query = {}): string {
-  return `api/v1${path}${queryText(query)}`;
+/** The URL of a stream of server-sent events. */
+export function streamUrl<Name extends StreamName>(name: Name, query?: StreamQuery<Name>): string {
+  return requestTarget(name, { query }).url;
 }
 
-/** @throws ApiError with a message suitable for display */
-export async function request<T>(method: string, path: string, init: Init = {}): Promise<T> {
-  const { query, body, headers, signal } = init;
-  const response = await fetch(apiUrl(path, query), {
+/** Calls a route, as in `call('get /clients', { query })`. @throws ApiError with a message suitable for display */
+export async function call<Name extends RouteName>(
+  name: Name,
+  ...[request]: ApiArguments<Name, Options>
+): Promise<ApiAnswer<Name>> {
+  const init = (request ?? {}) as RequestParts & Options;
+  const { body, headers, signal } = init;
+  const { method, url } = requestTarget(name, init);
+  const response = await fetch(url, {
     method,
     // The API never redirects. A proxy does, to its sign-in page, which a script cannot follow.
     redirect: 'manual',
@@ -58,13 +69,14 @@ export async function request<T>(method: string, path: string, init: Init = {}):
     throw new ApiError(0, 'The broker cannot be reached.');
   });
   init.onHeaders?.(response.headers);
-  if (response.ok) return (response.status === 204 ? undefined : response.json()) as Promise<T>;
+  if (response.ok)
+    return (response.status === 204 ? undefined : response.json()) as Promise<ApiAnswer<Name>>;
   if (response.type === 'opaqueredirect') {
     unauthorized.dispatchEvent(new Event('sign-in'));
     throw new ApiError(401, 'Reload the page to sign in.');
   }
   const { detail, issues } = await response.json().catch(() => ({ detail: response.statusText }));
-  if (response.status === 401 && path !== '/login') {
+  if (response.status === 401 && name !== 'post /login') {
     unauthorized.dispatchEvent(new Event('sign-in'));
   }
   throw new ApiError(response.status, sentence(String(detail)), issues);

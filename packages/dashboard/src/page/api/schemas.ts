@@ -1,15 +1,11 @@
 /** The calls of the HTTP API that concern schemas, apart from storing them. */
 import type { SchemaAnswer as Schema } from '@godwit/admin';
-import { pathSegment } from './api.ts';
-import { request } from './request.ts';
+import { call } from './request.ts';
 
 export type { Schema };
 
 export const schemasApi = {
-  list: (signal: AbortSignal) =>
-    request<{ items: readonly Schema[] }>('GET', '/schemas', { signal }),
+  list: (signal: AbortSignal) => call('get /schemas', { signal }),
   test: (name: string, payload: string) =>
-    request<{ error: string | null }>('POST', `/schemas/${pathSegment(name)}/test`, {
-      body: { payload },
-    }),
+    call('post /schemas/{name}/test', { params: { name }, body: { payload } }),
 };

@@ -7,10 +7,8 @@ import type {
   SettingStore,
   StoredAnswer as Stored,
 } from '@godwit/admin';
-import type { Query } from '../format/query.ts';
-import type { Page } from './answers.ts';
-import { pathSegment } from './api.ts';
-import { ApiError, request } from './request.ts';
+import type { ApiQuery } from '@godwit/admin/internal';
+import { ApiError, call } from './request.ts';
 
 export type { Document, Impact, Outcome, RuleSetSummary, Stored };
 
@@ -29,15 +27,14 @@ export interface Version {
   readonly etag: string | null;
 }
 
-function change(
-  method: string,
-  { kind, name, etag }: Version,
-  dryRun: boolean,
-  body?: Document,
-): Promise<Outcome> {
+/** Stores a setting, or removes it if there is no `body`. */
+function change({ kind, name, etag }: Version, dryRun: boolean, body?: Document): Promise<Outcome> {
   const headers = { [etag === null ? 'if-none-match' : 'if-match']: etag ?? '*' };
-  const path = `/${kind}/${pathSegment(name)}`;
-  return request<Outcome>(method, path, { query: { dryRun }, body, headers }).catch(error => {
+  const request = { params: { name }, query: { dryRun }, headers };
+  const sent = body
+    ? call(`put /${kind}/{name}`, { ...request, body })
+    : call(`delete /${kind}/{name}`, request);
+  return sent.catch(error => {
     if (!(error instanceof ApiError && error.status === 412)) throw error;
     if (etag === null)
       throw new ApiError(412, '', [{ field: 'name', message: 'This name is taken.' }]);
@@ -49,15 +46,12 @@ function change(
 }
 
 export const settingsApi = {
-  get: (kind: SettingKind, name: string, signal: AbortSignal) =>
-    request<Stored>('GET', `/${kind}/${pathSegment(name)}`, { signal }),
+  get: (kind: SettingKind, name: string, signal: AbortSignal): Promise<Stored> =>
+    call(`get /${kind}/{name}`, { params: { name }, signal }),
   /** Never overwrites a version that the user has not seen. */
   put: (version: Version, document: Document, isDryRun = false) =>
-    change('PUT', version, isDryRun, document),
-  remove: (version: Version, isDryRun = false) => change('DELETE', version, isDryRun),
-  ruleSets: (query: Query, signal: AbortSignal) =>
-    request<Page<RuleSetSummary> & { appliesTo: RulesApplyTo }>('GET', '/rule-sets', {
-      query,
-      signal,
-    }),
+    change(version, isDryRun, document),
+  remove: (version: Version, isDryRun = false) => change(version, isDryRun),
+  ruleSets: (query: ApiQuery<'get /rule-sets'>, signal: AbortSignal) =>
+    call('get /rule-sets', { query, signal }),
 };

@@ -1,8 +1,10 @@
 /** Decides whether the overview may reassure. An unknown fact is undefined, and never reassures. */
 import type { Alarm, RefusedAnswer } from '@godwit/admin';
-import { lostConnections } from '@godwit/admin/internal';
-import type { ClientDepartures, RecordedAlarm } from '@godwit/broker/internal';
+import { type ApiItem, lostConnections } from '@godwit/admin/internal';
+import type { ClientDepartures } from '@godwit/broker/internal';
 import { isSolved } from './refusal-fix.ts';
+
+type RecordedAlarm = ApiItem<'get /alarms/history'>;
 
 /** The overview mentions a problem for this long, so that the morning shows the night. */
 const recentMs = 24 * 3_600_000;

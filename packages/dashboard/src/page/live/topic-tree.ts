@@ -120,7 +120,7 @@ export class TopicTree {
   async #load(prefix: string, offset: number, shownMax: number): Promise<readonly TopicLevel[]> {
     const known = this.#branches.peek().get(prefix)?.levels.slice(0, offset) ?? [];
     // A topic may begin with `/`: then its first level is empty, and not the top.
-    const asked = prefix === '' ? undefined : prefix.slice(0, -1) || null;
+    const asked = prefix === '' ? undefined : prefix.slice(0, -1);
     try {
       const { items, next } = await api.topics({
         prefix: asked,

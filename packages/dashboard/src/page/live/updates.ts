@@ -3,7 +3,7 @@ import { systemClock } from '@godwit/runtime';
 import { computed, effect, type ReadonlySignal, signal } from '@preact/signals';
 import type { Sample } from '../api/answers.ts';
 import { api } from '../api/api.ts';
-import { apiUrl } from '../api/request.ts';
+import { streamUrl } from '../api/request.ts';
 import { mayRead } from '../session.ts';
 import { History } from './history.ts';
 
@@ -84,7 +84,7 @@ const refusals = signal(0);
 effect(() => {
   refusals.value;
   if (!isWanted.value) return;
-  const stream = new EventSource(apiUrl('/stats/live'));
+  const stream = new EventSource(streamUrl('get /stats/live'));
   let isPastThere = Promise.resolve();
   stream.addEventListener('open', () => {
     if (isLive.value || isLost.value) returns.value += 1;

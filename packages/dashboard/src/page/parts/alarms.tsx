@@ -3,7 +3,7 @@
 import { systemClock } from '@godwit/runtime';
 import type { Alarm } from '../api/answers.ts';
 import { api } from '../api/api.ts';
-import { request } from '../api/request.ts';
+import { call } from '../api/request.ts';
 import { alarmFixes, type Fix, showsNextStep } from '../format/alarm-fix.ts';
 import { alarmSection } from '../format/manual-places.ts';
 import { shortTime } from '../format/times.ts';
@@ -38,10 +38,7 @@ export function Alarms() {
 export function AccessWarnings() {
   const { data } = useResource(
     'access-warnings',
-    async signal =>
-      !mayRead.peek()
-        ? null
-        : request<{ items: readonly { message: string }[] }>('GET', '/access-warnings', { signal }),
+    async signal => (!mayRead.peek() ? null : call('get /access-warnings', { signal })),
     refreshMs,
   );
   const warnings = (data?.items ?? []).map(

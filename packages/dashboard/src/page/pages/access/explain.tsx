@@ -10,6 +10,9 @@ import { TextField } from '../../parts/text-field.tsx';
 import { place } from '../../router.ts';
 import { mayWrite } from '../../session.ts';
 import './explain.css';
+import type { ApiBody } from '@godwit/admin/internal';
+
+type Question = ApiBody<'post /explain'>;
 
 const questions = {
   publish: 'Publish to a topic',
@@ -19,7 +22,7 @@ const questions = {
 } as const;
 
 /** @param ruleSet an unsaved rule set that takes the place of the stored one */
-function useExplanation(ruleSet?: object) {
+function useExplanation(ruleSet?: Question['ruleSet']) {
   const answer = useSignal<Explanation | null>(null);
   const error = useSignal<string | null>(null);
   const explain = async (fields: FormData): Promise<void> => {
@@ -27,7 +30,11 @@ function useExplanation(ruleSet?: object) {
     const said = [...fields.keys()].filter(name => textOf(fields, name) !== '');
     const question = Object.fromEntries(said.map(name => [name, textOf(fields, name)]));
     try {
-      answer.value = await api.explain({ ...question, qos: Number(question.qos ?? 0), ruleSet });
+      answer.value = await api.explain({
+        ...question,
+        qos: Number(question.qos ?? 0),
+        ruleSet,
+      } as Question);
       error.value = null;
     } catch (failure) {
       answer.value = null;
@@ -38,11 +45,7 @@ function useExplanation(ruleSet?: object) {
 }
 
 /** Asks what the unsaved rules would decide. */
-export function RuleTest({
-  ruleSet,
-}: {
-  readonly ruleSet: { readonly name: string; readonly document: object };
-}) {
+export function RuleTest({ ruleSet }: { readonly ruleSet: NonNullable<Question['ruleSet']> }) {
   const { answer, error, explain } = useExplanation(ruleSet);
   useEffect(() => {
     answer.value = null;

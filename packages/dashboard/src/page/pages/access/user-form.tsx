@@ -1,5 +1,6 @@
 /** Adds a device in one step, with its password, rights and attributes; or changes one. */
 
+import type { ApiBody } from '@godwit/admin/internal';
 import { isUnusableName, presets } from '@godwit/admin/wording';
 import { systemRandom } from '@godwit/runtime';
 import { useSignal } from '@preact/signals';
@@ -129,7 +130,10 @@ async function acceptsWiderReceiving(
 /** @returns the user's name */
 async function save(user: User | null, draft: Document, secret: Document): Promise<string> {
   if (user === null) {
-    announce(`${draft.name} is added`, await api.addUser({ ...draft, ...secret }));
+    announce(
+      `${draft.name} is added`,
+      await api.addUser({ ...draft, ...secret } as ApiBody<'post /users'>),
+    );
     return String(draft.name);
   }
   const change = changesOf({ ...user }, draft);

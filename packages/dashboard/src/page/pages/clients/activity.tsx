@@ -1,6 +1,6 @@
 /** The activity page: connects, disconnects and subscriptions as they happen. */
 import { useSignal } from '@preact/signals';
-import { apiUrl } from '../../api/request.ts';
+import { streamUrl } from '../../api/request.ts';
 import { clockTime } from '../../format/times.ts';
 import { useStream } from '../../live/stream.ts';
 import { SimpleTable } from '../../parts/simple-table.tsx';
@@ -20,7 +20,7 @@ const eventNames = ['connected', 'disconnected', 'subscribed', 'unsubscribed'];
 
 export function Activity() {
   const events = useSignal<readonly ClientEvent[]>([]);
-  const isDown = useStream(apiUrl('/events'), eventNames, (data, event) => {
+  const isDown = useStream(streamUrl('get /events'), eventNames, (data, event) => {
     const number = (events.value[0]?.number ?? 0) + 1;
     const one = { ...data, number, event } as unknown as ClientEvent;
     events.value = [one, ...events.value].slice(0, eventsShown);

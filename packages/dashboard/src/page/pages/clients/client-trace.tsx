@@ -2,7 +2,7 @@
 import { systemClock } from '@godwit/runtime';
 import { useSignal } from '@preact/signals';
 import { useEffect } from 'preact/hooks';
-import { apiUrl } from '../../api/request.ts';
+import { streamUrl } from '../../api/request.ts';
 import { clockTime } from '../../format/times.ts';
 import { useStream } from '../../live/stream.ts';
 import './client-trace.css';
@@ -23,7 +23,7 @@ export function ClientTrace({ id }: { readonly id: string }) {
   const packets = useSignal<readonly Traced[]>([]);
   const on = isOn.value;
   const isDown = useStream(
-    on ? apiUrl('/trace', { clientId: id, packets: packetsMax, seconds }) : undefined,
+    on ? streamUrl('get /trace', { clientId: id, packets: packetsMax, seconds }) : undefined,
     ['received', 'sent'],
     (data, direction) => {
       const number = (packets.value[0]?.number ?? 0) + 1;

@@ -1,5 +1,6 @@
 /** Lists all sessions, including those of offline clients. */
 
+import type { ApiQuery } from '@godwit/admin/internal';
 import { systemClock } from '@godwit/runtime';
 import type { Session } from '../../api/answers.ts';
 import { api } from '../../api/api.ts';
@@ -13,6 +14,8 @@ import { linkTo, place, refine } from '../../router.ts';
 import { reasonText } from './client-departure.tsx';
 import { ClientName, userOf } from './client-name.tsx';
 import { OfflineList } from './offline-list.tsx';
+
+type ClientQuery = ApiQuery<'get /clients'>;
 
 /** The most rows that the broker sorts. */
 const sortedMax = 10_000;
@@ -85,10 +88,10 @@ export function Clients() {
   const sort = query.get('sort') ?? undefined;
   const isDescending = query.has('descending');
   const [, attribute, value] = /^([\w.-]+)=(.+)$/.exec(search) ?? [];
-  const asked = {
-    ...(attribute === undefined ? { find: search } : { [`attr.${attribute}`]: value }),
-    connected,
-    sort,
+  const asked: ClientQuery = {
+    ...(attribute === undefined ? { find: search || undefined } : { attr: { [attribute]: value } }),
+    connected: connected === '' ? undefined : connected === 'true',
+    sort: sort as ClientQuery['sort'],
     descending: isDescending,
   };
   return (
@@ -125,7 +128,7 @@ export function Clients() {
           columns={columns}
           keyOf={({ clientId }) => clientId}
           load={(offset, limit, signal, cursor) =>
-            api.clients({ ...asked, offset, limit, cursor: !sort && cursor }, signal)
+            api.clients({ ...asked, offset, limit, cursor: sort ? undefined : cursor }, signal)
           }
           rowsMax={sort === undefined ? undefined : sortedMax}
           order={sort === undefined ? undefined : { sort, isDescending }}

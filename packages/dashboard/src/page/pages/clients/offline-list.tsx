@@ -76,7 +76,7 @@ export function OfflineList({ find }: { readonly find: string }) {
           api.offlineClients(
             {
               find,
-              leftovers: !showsLeftovers && 'false',
+              leftovers: showsLeftovers ? undefined : false,
               descending: isRecentFirst,
               offset,
               limit,

@@ -1,14 +1,16 @@
 /** Refused clients and dropped messages, with the reason and what to change. */
 
+import type { ApiQuery } from '@godwit/admin/internal';
 import { useSignal } from '@preact/signals';
 import { useEffect } from 'preact/hooks';
 import { api } from '../../api/api.ts';
-import type { Query } from '../../format/query.ts';
 import { useResource } from '../../live/resource.ts';
 import { Choice } from '../../parts/choice.tsx';
 import { Listed } from '../../parts/listed.tsx';
 import { linkTo, place } from '../../router.ts';
 import { RefusalList } from './refusal-list.tsx';
+
+type Query = ApiQuery<'get /refused'>;
 
 const kinds = [
   ['', 'All'],
@@ -26,13 +28,17 @@ export function useRefusals(query: Query) {
 }
 
 export function Refused() {
-  const kind = useSignal<string>('');
+  const kind = useSignal<(typeof kinds)[number][0]>('');
   const asked = place.value.query.get('search') ?? '';
   const search = useSignal(asked);
   useEffect(() => {
     search.value = asked;
   }, [asked]);
-  const list = useRefusals({ limit: 200, kind: kind.value, find: search.value });
+  const list = useRefusals({
+    limit: 200,
+    kind: kind.value || undefined,
+    find: search.value || undefined,
+  });
   return (
     <>
       <header class="head">

@@ -102,7 +102,7 @@ export function Subscriptions() {
           columns={columns}
           keyOf={({ clientId, filter: of }) => `${clientId} ${of}`}
           load={(offset, limit, signal, cursor) =>
-            api.subscriptions({ filter, offset, limit, cursor }, signal)
+            api.subscriptions({ filter: filter || undefined, offset, limit, cursor }, signal)
           }
           empty={<Empty title="No matching subscriptions" />}
         />

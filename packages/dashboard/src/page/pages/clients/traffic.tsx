@@ -2,7 +2,7 @@
 
 import type { ClientTraffic as Row, TrafficQuery } from '@godwit/broker';
 import { useSignal } from '@preact/signals';
-import { request } from '../../api/request.ts';
+import { call } from '../../api/request.ts';
 import { bytes, count } from '../../format/units.ts';
 import { useResource } from '../../live/resource.ts';
 import { Choice } from '../../parts/choice.tsx';
@@ -24,7 +24,7 @@ export function Traffic() {
   const query = { sort: sort.value, limit: 50 };
   const list = useResource(
     query.sort,
-    signal => request<{ items: readonly Row[] }>('GET', '/traffic', { query, signal }),
+    signal => call('get /traffic', { query, signal }),
     refreshMs,
   );
   const numbers = counters.map(([name, title]) => {

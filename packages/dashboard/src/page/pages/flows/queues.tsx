@@ -149,7 +149,7 @@ const states = { ready: 'Waiting', sent: 'With a worker', paused: 'Paused' } as 
 
 function WaitingJobs({ name }: { readonly name: string }) {
   const cursor = useSignal('');
-  const query = { limit: lettersOfPage, cursor: cursor.value };
+  const query = { limit: lettersOfPage, cursor: cursor.value || undefined };
   const list = useResource(
     `jobs ${cursor.value}`,
     signal => queuesApi.jobs(name, query, signal),
@@ -193,7 +193,7 @@ function WaitingJobs({ name }: { readonly name: string }) {
 
 function DeadLetters({ queue: { name, deadLetters } }: { readonly queue: Queue }) {
   const cursor = useSignal('');
-  const query = { limit: lettersOfPage, cursor: cursor.value };
+  const query = { limit: lettersOfPage, cursor: cursor.value || undefined };
   const list = useResource(
     cursor.value,
     signal => queuesApi.deadJobs(name, query, signal),

@@ -1,7 +1,6 @@
 /** The certificates and revocation lists in use and their expiry; nothing for a broker without TLS. */
 
-import type { CertificateAnswer as Certificate } from '@godwit/admin';
-import { request } from '../../api/request.ts';
+import { call } from '../../api/request.ts';
 import { fullTime } from '../../format/times.ts';
 import { useResource } from '../../live/resource.ts';
 import { SimpleTable } from '../../parts/simple-table.tsx';
@@ -11,7 +10,7 @@ const refreshMs = 10_000;
 export function Certificates() {
   const { data } = useResource(
     'certificates',
-    signal => request<{ items: readonly Certificate[] }>('GET', '/certificates', { signal }),
+    signal => call('get /certificates', { signal }),
     refreshMs,
   );
   if (!data?.items.length) return null;

@@ -1,22 +1,30 @@
 /** The load of each home, if there are several. */
 
-import type { HomeAnswer as Home } from '@godwit/admin';
+import type { HomeAnswer } from '@godwit/admin';
+import type { ApiItem } from '@godwit/admin/internal';
 import type { ComponentChildren } from 'preact';
-import { request } from '../../api/request.ts';
+import { call } from '../../api/request.ts';
 import { count, latency } from '../../format/units.ts';
 import { useResource } from '../../live/resource.ts';
 import { type SimpleColumn, SimpleTable } from '../../parts/simple-table.tsx';
 
 /** A home that is not up has only `home` and `isUp`. */
+type Home = ApiItem<'get /homes'>;
+
 const refreshMs = 2_000;
 
 function figure(
   title: string,
-  read: (home: Home) => number,
+  read: (home: HomeAnswer) => number,
   isMinor = true,
   format = count,
 ): SimpleColumn<Home> {
-  return { title, isMinor, isNumber: true, cell: home => (home.isUp ? format(read(home)) : '–') };
+  return {
+    title,
+    isMinor,
+    isNumber: true,
+    cell: home => (home.isUp ? format(read(home as HomeAnswer)) : '–'),
+  };
 }
 
 const columns: readonly SimpleColumn<Home>[] = [
@@ -36,11 +44,7 @@ const columns: readonly SimpleColumn<Home>[] = [
 
 /** Shows `children` instead if there is only one home. */
 export function Homes({ children }: { readonly children?: ComponentChildren }) {
-  const { data } = useResource(
-    'homes',
-    signal => request<{ items: readonly Home[] }>('GET', '/homes', { signal }),
-    refreshMs,
-  );
+  const { data } = useResource('homes', signal => call('get /homes', { signal }), refreshMs);
   if (!data?.items.length) return <>{data && children}</>;
   return (
     <section>

@@ -1,7 +1,8 @@
 /** Earlier alarms, unclean starts and lost connections, from the broker's record of events. */
 import { alarmCourse, lostAdvice, lostConnections, lostText } from '@godwit/admin/internal';
-import type { ClientDepartures, RecordedAlarm } from '@godwit/broker/internal';
+import type { ClientDepartures } from '@godwit/broker/internal';
 import { systemClock } from '@godwit/runtime';
+import type { RecordedAlarm } from '../../api/answers.ts';
 import { api } from '../../api/api.ts';
 import { shortTime } from '../../format/times.ts';
 import { sentence } from '../../format/units.ts';

@@ -75,7 +75,7 @@ function Clients() {
       now &&
       (isLarge
         ? api.clients({ ...one, connected: false }, signal)
-        : api.offlineClients({ ...one, leftovers: 'false' }, signal)),
+        : api.offlineClients({ ...one, leftovers: false }, signal)),
     isLarge ? refreshMs : 5000,
   ).data;
   return (

@@ -19,7 +19,7 @@ const rowsMax = 3;
 function useLongestQueue() {
   // The search visits every session, so a large broker rests longer.
   const isLarge = (updates.latest.value?.now.sessions ?? 0) > 50_000;
-  const query = { connected: true, sort: 'queuedMessages', descending: true, limit: 1 };
+  const query = { connected: true, sort: 'queuedMessages', descending: true, limit: 1 } as const;
   const list = useResource(
     `${isLarge}`,
     signal => api.clients(query, signal),

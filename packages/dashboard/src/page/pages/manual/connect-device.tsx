@@ -1,7 +1,7 @@
 /** The manual's programs for a device, with this broker's address, and the device's attempts. */
 import type { CertificateAnswer } from '@godwit/admin';
 import { api } from '../../api/api.ts';
-import { request } from '../../api/request.ts';
+import { call } from '../../api/request.ts';
 import {
   type DeviceSettings,
   deviceHosts,
@@ -27,7 +27,7 @@ async function loadFacts(signal: AbortSignal) {
   const [status, config, certificates, pages, text] = await Promise.all([
     api.status(signal),
     api.config(signal),
-    request<{ items: readonly CertificateAnswer[] }>('GET', '/certificates', { signal }),
+    call('get /certificates', { signal }),
     allPages(),
     textOf(devicePage),
   ]);

@@ -1,7 +1,7 @@
 /** Lists and edits the limits of single clients, users and groups. */
 
 import type { ClientLimitAnswer as Rule } from '@godwit/admin';
-import { request } from '../../api/request.ts';
+import { call } from '../../api/request.ts';
 import { bytes, count } from '../../format/units.ts';
 import { useResource } from '../../live/resource.ts';
 import { useFormState, Wrong } from '../../parts/form-state.tsx';
@@ -27,7 +27,7 @@ const limits = [
   ['queueBytesMax', 'Queued bytes', bytes],
 ] as const;
 
-const put = (body: Rule): Promise<unknown> => request('PUT', path, { body });
+const put = (body: Rule): Promise<unknown> => call('put /client-limits', { body });
 
 const columns = (remove: (rule: Rule) => Promise<void>): readonly SimpleColumn<Rule>[] => [
   {
@@ -73,11 +73,7 @@ const columns = (remove: (rule: Rule) => Promise<void>): readonly SimpleColumn<R
 ];
 
 export function ClientLimits() {
-  const list = useResource(
-    path,
-    signal => request<{ items: readonly Rule[] }>('GET', path, { signal }),
-    10_000,
-  );
+  const list = useResource(path, signal => call('get /client-limits', { signal }), 10_000);
   const { query } = place.value;
   const asked = {
     kind: (query.get('kind') ?? 'clientId') as Rule['kind'],

@@ -3,10 +3,16 @@
 import { systemClock } from '@godwit/runtime';
 import { type Signal, signal, useSignal } from '@preact/signals';
 import { useMemo, useRef } from 'preact/hooks';
-import { bytesOf, type Series, type StoredMessage, streamsApi } from '../../api/streams.ts';
+import {
+  bytesOf,
+  type Series,
+  type SeriesQuery,
+  type StoredMessage,
+  streamsApi,
+} from '../../api/streams.ts';
 import { extremesOf } from '../../format/extremes.ts';
 import { numbersOf, rankedFields } from '../../format/fields.ts';
-import type { Query } from '../../format/query.ts';
+
 import { clockTime, fullTime } from '../../format/times.ts';
 import { counted, reading } from '../../format/units.ts';
 import { NumberHistory } from '../../live/number-history.ts';
@@ -33,7 +39,11 @@ const hourMs = 3_600_000;
 const unchanging = signal(0);
 
 /** Values that fill only the end of the span are loaded again in finer steps. */
-async function loadSeries(stream: string, query: Query, aborted: AbortSignal): Promise<Series> {
+async function loadSeries(
+  stream: string,
+  query: SeriesQuery,
+  aborted: AbortSignal,
+): Promise<Series> {
   const series = await streamsApi.series(stream, query, aborted);
   const [first] = series.points;
   const { fromMs, toMs, messages, points } = series;
@@ -49,7 +59,7 @@ async function firstField(
   topic: string,
   aborted: AbortSignal,
 ): Promise<string | undefined> {
-  const query = { filter: topic, order: 'newest', from: '-7d' };
+  const query = { filter: topic, order: 'newest', from: '-7d' } as const;
   const history = new NumberHistory();
   for (const message of await streamsApi.messages(stream, query, judgedMessages, aborted)) {
     history.add(0, numbersOf(bytesOf(message)));

@@ -1,4 +1,6 @@
 /** Deletes retained messages, and keeps copies of the last deletion so that the user can undo it. */
+
+import type { ApiBody } from '@godwit/admin/internal';
 import { effect, type Signal, signal } from '@preact/signals';
 import type { RetainedSummary } from '../../api/answers.ts';
 import { api } from '../../api/api.ts';
@@ -17,7 +19,10 @@ const namesMax = 8;
 
 /** Counts this page's deletions and their reversals. Lists of retained messages reload after each. */
 export const retainedEdits: Signal<number> = signal(0);
-const last = signal<{ readonly removed: number; readonly copies: readonly object[] } | null>(null);
+const last = signal<{
+  readonly removed: number;
+  readonly copies: ApiBody<'post /retained/restore'>['copies'];
+} | null>(null);
 
 effect(() => {
   if (me.value === null) last.value = null;
@@ -75,7 +80,7 @@ function dismiss(): void {
   last.value = null;
 }
 
-async function undo(copies: readonly object[]): Promise<void> {
+async function undo(copies: ApiBody<'post /retained/restore'>['copies']): Promise<void> {
   const answer = await api.restoreRetained(copies);
   const { restored, refused } = answer;
   const done = `Restored ${messages(restored)}.`;

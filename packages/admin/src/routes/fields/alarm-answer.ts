@@ -1,7 +1,7 @@
 /** An alarm, as the API describes it. */
 import { z } from 'zod';
-import type { Alarm } from '../alarms/alarm.ts';
-import { home } from './home-field.ts';
+import type { Alarm } from '../../alarms/alarm.ts';
+import { home } from '../home-field.ts';
 
 export const alarmAnswer = z.object({
   home,
@@ -20,18 +20,18 @@ export const alarmAnswer = z.object({
   since: z.iso.datetime().optional().describe('When it was first noticed.'),
 }) as z.ZodType<Alarm>;
 
-export const recordedAlarmAnswer: z.ZodType = z.object({
+export const recordedAlarmAnswer = z.object({
   home,
   name: z.string(),
   code: z.string().optional().describe('The code of an alarm, or `start-unclean`.'),
   severity: z.enum(['warning', 'critical']),
   message: z.string().describe('What was wrong, at its worst.'),
-  nextStep: z.string().optional(),
+  nextStep: z.string().optional().describe('What to do about it.'),
   state: z
     .enum(['raised', 'cleared', 'interrupted'])
     .describe('`interrupted`: it was still raised when the broker stopped.'),
   count: z.int().describe('How often it was raised.'),
   firstAtMs: z.number(),
   lastAtMs: z.number().describe('When it was last raised.'),
-  clearedAtMs: z.number().optional(),
+  clearedAtMs: z.number().optional().describe('When it ended.'),
 });

@@ -2,9 +2,9 @@
 import { isUtf8 } from 'node:buffer';
 import type { StoredMessage } from '@godwit/broker';
 import { z } from 'zod';
-import type { MessageAnswer } from '../answers.ts';
+import type { MessageAnswer } from '../../answers.ts';
 
-export const storedMessageShape: z.ZodRawShape = {
+export const storedMessageShape = {
   offset: z.int(),
   atMs: z.int(),
   topic: z.string(),
@@ -16,7 +16,7 @@ export const storedMessageShape: z.ZodRawShape = {
   properties: z.record(z.string(), z.unknown()).describe('Of MQTT 5; `correlationData` in Base64.'),
 };
 
-export const nextCursor: z.ZodNullable<z.ZodString> = z
+export const nextCursor = z
   .string()
   .nullable()
   .describe('The `cursor` for the next page; null at the end. A page before it may be empty.');

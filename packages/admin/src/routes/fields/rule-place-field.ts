@@ -1,6 +1,6 @@
 /** The place of an access rule, as the API describes it. */
 import { z } from 'zod';
-import type { Explanation } from '../explanation.ts';
+import type { Explanation } from '../../explanation.ts';
 
 export const rulePlace: z.ZodOptional<z.ZodType<Explanation['rulePlace']>> = z
   .object({
