@@ -18,7 +18,7 @@ await using _service = await respond(
     if (price === undefined) throw new ResponseError(`we have no ${question.text()}`);
     return price.toFixed(2);
   },
-  { qos: 1, share: 'shops', concurrency: 10 },
+  { qos: 1, share: 'shops', concurrency: 10, responsePrefix: 'response/' },
 );
 
 await using customer = await connect(url);

@@ -612,18 +612,19 @@ import type { Subscription } from '../message/subscription.ts';
 import type { DeclaredSubscription } from '../options/options.ts';
 export interface RespondInit extends Omit<SubscribeInit, 'ack'> {
     concurrency?: number;
+    responsePrefix?: string;
     onError?(error: unknown, request: Message): void;
 }
 export type RespondFunction = (request: Message) => Awaitable<Uint8Array | string>;
 export declare function respond(client: Client, filter: string | readonly string[], answer: RespondFunction, options?: RespondInit & CallOptions): Promise<Responder>;
-export declare function declareResponder(filter: string | readonly string[], answer: (request: Message, client: Client) => Awaitable<Uint8Array | string>, { onError, ...init }?: RespondInit): DeclaredSubscription;
+export declare function declareResponder(filter: string | readonly string[], answer: (request: Message, client: Client) => Awaitable<Uint8Array | string>, { onError, responsePrefix, ...init }?: RespondInit): DeclaredSubscription;
 export declare class Responder implements AsyncDisposable {
     #private;
     answered: number;
     failed: number;
     ignored: number;
     expired: number;
-    constructor(client: Client, subscription: Subscription, answer: RespondFunction, { concurrency, onError }: RespondInit);
+    constructor(client: Client, subscription: Subscription, answer: RespondFunction, { concurrency, ...init }: RespondInit);
     get closed(): Promise<unknown>;
     get [Symbol.toStringTag](): string;
     [Symbol.asyncDispose](): Promise<void>;

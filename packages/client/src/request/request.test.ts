@@ -209,3 +209,64 @@ for (const [result, response, warnings] of [
     );
   });
 }
+
+test("a + in the response topic follows each request, and no tenant answers another's", async t => {
+  const meeting = await meet(t);
+  const { server, clock } = meeting;
+  const requester = requesterOf(meeting, { responseTopic: 't/+/response' });
+  const asked = requester.request('t/a/lamp', '');
+  await clock.settle();
+  const [request] = server.got(PacketType.publish);
+  assert.equal(server.got(PacketType.subscribe)[0].subscriptions[0].filter, 't/+/response');
+  assert.equal(request.properties?.responseTopic, 't/a/response');
+  const properties = { ...request.properties, responseTopic: 't/b/response' };
+  server.send(answer({ ...request, properties }, 'forged'), answer(request, 'true', 1));
+  await clock.settle();
+  assert.deepEqual([(await asked).text(), requester.late], ['true', 1]);
+});
+
+for (const responsePrefix of ['t/+/re', 't/+/re/']) {
+  for (const isDeclared of [false, true]) {
+    test(`a ${isDeclared ? 'declared' : 'plain'} responder answers only below ${responsePrefix}`, async t => {
+      let runs = 0;
+      const [run, init] = [() => String(++runs), { qos: 1, responsePrefix } as const];
+      const subscriptions = isDeclared ? [declareResponder('t/+/ask', run, init)] : [];
+      const { client, server, clock } = await meet(t, { subscriptions });
+      const warnings: unknown[] = [];
+      client.on('warning', warning => void warnings.push(warning));
+      const responder = isDeclared ? null : respond(client, 't/+/ask', run, init);
+      await clock.settle();
+      const topics = [
+        't/a/re/1',
+        't/a/re',
+        't/b/re/1',
+        't/ab/re/1',
+        't/a/red',
+        't/a',
+        'x/t/a/re/1',
+      ];
+      for (const [at, responseTopic] of topics.entries())
+        server.send(
+          publish({ topic: 't/a/ask', qos: 1, packetId: at + 1, properties: { responseTopic } }),
+        );
+      await clock.settle();
+      assert.deepEqual(
+        server.got(PacketType.publish).map(one => one.topic),
+        topics.slice(0, 2),
+      );
+      assert.deepEqual([runs, warnings.length, server.got(PacketType.puback).length], [2, 1, 7]);
+      if (responder) assert.equal((await responder).ignored, 5);
+    });
+  }
+}
+
+test('a responsePrefix is no filter', async t => {
+  const { client } = await meet(t);
+  for (const responsePrefix of ['', 'response/#', 'a+/', '+a/', [] as never]) {
+    assert.throws(() => declareResponder('t', () => '', { responsePrefix }), /responsePrefix is/);
+    await assert.rejects(
+      respond(client, 't', () => '', { responsePrefix }),
+      /responsePrefix is/,
+    );
+  }
+});

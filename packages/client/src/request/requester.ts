@@ -17,6 +17,7 @@ import type { Subscription } from '../message/subscription.ts';
 import { needsVersion5 } from '../publish-packet.ts';
 import { Inbox } from '../receiving/inbox.ts';
 import { warnOfUnknownNames } from '../unknown-names.ts';
+import { fillLevels } from './fill-levels.ts';
 import { isFailure, RequestError } from './request-error.ts';
 
 const utf8 = new TextEncoder();
@@ -31,12 +32,19 @@ interface Replies {
   readonly subscribed: Promise<Subscription>;
 }
 
+/** A request that awaits its response. */
+interface Outstanding extends Settle<Message> {
+  /** The only topic on which the response counts; undefined unless `responseTopic` has a `+`. */
+  readonly ownTopic: string | undefined;
+}
+
 /** The options of a {@link Requester}. */
 export interface RequesterOptions {
   /**
    * The topic for responses. It must be unique to this client and should be secret. Default: a
    * random topic under `response/`, or under the server's prefix if the client has the option
-   * `requestResponseInformation`.
+   * `requestResponseInformation`. A level `+` takes the level that each request's topic has at that
+   * position, so `tenants/+/response/backend` serves all tenants.
    */
   responseTopic?: string;
   /** Requests that await their answer; more reject with code 'queue-full'. Default: 1,000. */
@@ -59,7 +67,7 @@ export interface RequesterOptions {
  * ```
  */
 export class Requester implements AsyncDisposable {
-  /** Responses that were duplicates, or arrived after their request had ended. */
+  /** Responses that were duplicates, arrived after their request had ended, or came on the wrong topic. */
   late: number;
   readonly #client: Client;
   readonly #clock: Clock;
@@ -67,7 +75,7 @@ export class Requester implements AsyncDisposable {
   readonly #outstandingMax: number;
   readonly #timeoutMs: number;
   readonly #token: string;
-  readonly #outstanding: Map<string, Settle<Message>>;
+  readonly #outstanding: Map<string, Outstanding>;
   #count: number;
   #replies: Replies | undefined;
   /** Ends the subscriptions to responses. */
@@ -127,6 +135,9 @@ export class Requester implements AsyncDisposable {
     if (this.#outstanding.size >= this.#outstandingMax) {
       throw new MqttError('queue-full', `${this.#outstandingMax} requests are outstanding`);
     }
+    const ownTopic = this.#responseTopic?.includes('+')
+      ? fillLevels(this.#responseTopic, topic)
+      : undefined;
     this.#count += 1;
     const id = `${this.#token.slice(0, 8)}-${this.#count}`;
     const ended = new AbortController();
@@ -136,7 +147,7 @@ export class Requester implements AsyncDisposable {
         { clock, closeError: undefined },
         { signal, timeoutMs },
         settle => {
-          this.#outstanding.set(id, settle);
+          this.#outstanding.set(id, { ...settle, ownTopic });
           // The request expires when its caller stops waiting.
           const message = { qos: 1, expiryMs: timeoutMs, ...init, signal: ended.signal } as const;
           this.#send(topic, payload, id, message, clock.monotonicMs()).catch(settle.reject);
@@ -181,7 +192,7 @@ export class Requester implements AsyncDisposable {
     const { reasonCode } = await this.#client.publish(topic, payload, {
       ...options,
       expiryMs: expiryMs && expiryMs - waitedMs,
-      responseTopic: replies.topic,
+      responseTopic: fillLevels(replies.topic, topic),
       correlationData: utf8.encode(id),
     });
     if (reasonCode === noMatchingSubscribers) {
@@ -239,7 +250,8 @@ export class Requester implements AsyncDisposable {
     answer.ack();
     const id = fromUtf8.decode(answer.correlationData);
     const waiting = this.#outstanding.get(id);
-    if (waiting === undefined) {
+    // One tenant could guess the Correlation Data of a request to another.
+    if (waiting === undefined || (waiting.ownTopic ?? answer.topic) !== answer.topic) {
       this.late += 1;
       return;
     }

@@ -10,11 +10,18 @@ import type { DeclaredSubscription } from '../options/options.ts';
 import { errorText } from '../portable.ts';
 import { respondingHandlers } from '../receiving/declared.ts';
 import { Inbox } from '../receiving/inbox.ts';
+import { fillLevels } from './fill-levels.ts';
 import { failureProperties, ResponseError } from './request-error.ts';
 
 export interface RespondInit extends Omit<SubscribeInit, 'ack'> {
   /** Requests handled at the same time. Default: 1. */
   concurrency?: number;
+  /**
+   * The topic levels with which a Response Topic must begin, such as `response/`. A level `+` stands
+   * for the level that the request's topic has at that position, as in `tenants/+/response/`. Other
+   * requests are ignored. Default: any topic, so a requester can make this client publish anywhere.
+   */
+  responsePrefix?: string;
   /** Gets the handler's exception, or the error of publishing the response. */
   onError?(error: unknown, request: Message): void;
 }
@@ -37,7 +44,8 @@ export async function respond(
   answer: RespondFunction,
   options: RespondInit & CallOptions = {},
 ): Promise<Responder> {
-  const { concurrency, onError, ...init } = options;
+  const { concurrency, onError, responsePrefix, ...init } = options;
+  checkPrefix(responsePrefix);
   return new Responder(client, await client.subscribe(filter, init), answer, options);
 }
 
@@ -52,12 +60,13 @@ export async function respond(
 export function declareResponder(
   filter: string | readonly string[],
   answer: (request: Message, client: Client) => Awaitable<Uint8Array | string>,
-  { onError, ...init }: RespondInit = {},
+  { onError, responsePrefix, ...init }: RespondInit = {},
 ): DeclaredSubscription {
   if (typeof answer !== 'function')
     throw new TypeError('declareResponder needs a filter, and then a function');
+  checkPrefix(responsePrefix);
   const handle = (request: Message, client: Client): Promise<void> =>
-    answerRequest(client, request, () => answer(request, client), onError);
+    answerRequest(client, request, () => answer(request, client), { onError, responsePrefix });
   respondingHandlers.add(handle);
   return { ...init, filter, handle };
 }
@@ -68,7 +77,7 @@ export class Responder implements AsyncDisposable {
   answered: number;
   /** Requests whose handler threw, or whose response could not be published. */
   failed: number;
-  /** Messages without a Response Topic. They do not reach the handler. */
+  /** Messages without a Response Topic, or with one outside `responsePrefix`. They do not reach the handler. */
   ignored: number;
   /** Requests that had expired when their turn came. They do not reach the handler. */
   expired: number;
@@ -79,7 +88,7 @@ export class Responder implements AsyncDisposable {
     client: Client,
     subscription: Subscription,
     answer: RespondFunction,
-    { concurrency, onError }: RespondInit,
+    { concurrency, ...init }: RespondInit,
   ) {
     this.answered = 0;
     this.failed = 0;
@@ -91,7 +100,7 @@ export class Responder implements AsyncDisposable {
       subscription.isWatched = false;
     }
     this.#closed = subscription
-      .each(request => answerRequest(client, request, answer, onError, this), { concurrency })
+      .each(request => answerRequest(client, request, answer, init, this), { concurrency })
       .catch(error => error);
   }
 
@@ -111,12 +120,20 @@ export class Responder implements AsyncDisposable {
   }
 }
 
+function checkPrefix(prefix: unknown): void {
+  if (prefix === undefined || (typeof prefix === 'string' && !/^$|#|[^/]\+|\+[^/]/.test(prefix)))
+    return;
+  throw new TypeError(
+    `responsePrefix is ${JSON.stringify(prefix)}; expected levels such as "response/", without #`,
+  );
+}
+
 /** Publishes the response to one request, and counts the outcome. */
 async function answerRequest(
   client: Client,
   request: Message,
   answer: RespondFunction,
-  onError: RespondInit['onError'],
+  { onError, responsePrefix }: RespondInit,
   counts: Pick<Responder, 'answered' | 'failed' | 'ignored' | 'expired'> = {
     answered: 0,
     failed: 0,
@@ -131,6 +148,16 @@ async function answerRequest(
       client,
       'ignored',
       `a responder dropped a message on ${JSON.stringify(request.topic)}, which has no response topic; send requests with a Requester`,
+    );
+    return;
+  }
+  const prefix = responsePrefix && fillLevels(responsePrefix.replace(/\/?$/, '/'), request.topic);
+  if (prefix && !`${responseTopic}/`.startsWith(prefix)) {
+    counts.ignored += 1;
+    warnFor(
+      client,
+      'responsePrefix',
+      `a responder dropped a request whose response topic ${JSON.stringify(responseTopic)} is outside ${JSON.stringify(prefix)}`,
     );
     return;
   }
