@@ -88,6 +88,7 @@ type Apart =
   | 'tls'
   | 'mode'
   | 'ack'
+  | 'mountResponseTopics'
   | 'clock'
   | 'handshakeTimeoutMs'
   | 'handshakesMax'
@@ -143,6 +144,14 @@ for (const way of ['listen', 'attach', 'handleUpgrade'] as const) {
       assert.deepEqual(await observe(await new Endpoint(t).open(way, { [name]: value })), expected);
     });
   }
+
+  test(`${way}: mountResponseTopics has an effect`, async t => {
+    const site = await new Endpoint(t).open(way, { mountPoint: 'a/', mountResponseTopics: true });
+    const request = { qos: 1, retain: true, properties: { responseTopic: 'answer' } } as const;
+    await (await site.connect()).publishAsync('ask', '?', request);
+    const properties = site.broker.inspector.retainedProperties('a/ask');
+    assert.equal(properties?.responseTopic, 'a/answer');
+  });
 
   test(`${way}: a refusal reaches onHandshakeError and the broker's list`, async t => {
     const errors: string[] = [];

@@ -2,6 +2,7 @@
 import type { ByteStream } from '@godwit/transport';
 import type { Entrance } from './admission/entrance.ts';
 import { ClientControl } from './control/client-control.ts';
+import { TenantControl } from './control/tenant-control.ts';
 import { packetHandlers } from './handlers/packet-handlers.ts';
 import { Inspector } from './inspect/inspector.ts';
 import { ConnectionTable } from './lifecycle/connection-table.ts';
@@ -21,6 +22,7 @@ export class Assembly {
   readonly publisher: LocalPublisher;
   readonly connections: ConnectionTable;
   readonly clients: ClientControl;
+  readonly tenants: TenantControl;
   readonly lifecycle: Lifecycle;
   readonly inspector: Inspector;
   readonly home: MeshHome | undefined;
@@ -51,6 +53,7 @@ export class Assembly {
       });
     this.home = home;
     context.homes = home?.others ?? null;
+    this.tenants = new TenantControl(context, this.clients, this.publisher, home);
     const streams = new StreamsHome(context, this.readers, home, options, () =>
       this.clients.reauthorize(),
     );
@@ -64,7 +67,9 @@ export class Assembly {
       storage: () => context.durability?.health,
     });
     engine?.onHealth((health, error) => {
-      if (health === 'failed') this.lifecycle.fail(() => options.onFailure?.(error!));
+      if (health !== 'failed') return;
+      this.tenants.stop();
+      this.lifecycle.fail(() => options.onFailure?.(error!));
     });
   }
 
@@ -90,6 +95,7 @@ export class Assembly {
 
   close(options: CloseOptions): Promise<void> {
     this.#delayed.stop();
+    this.tenants.stop();
     this.context.presence?.stop();
     return this.lifecycle.close(options);
   }

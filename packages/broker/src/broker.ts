@@ -11,6 +11,7 @@ import { Assembly } from './assembly.ts';
 import type { AttributeChanges, Attributes } from './attributes/attributes.ts';
 import type { ClientControl } from './control/client-control.ts';
 import { type DryRun, dryRun } from './control/dry-run.ts';
+import type { TenantControl } from './control/tenant-control.ts';
 import type { ClientInfo } from './hooks/hook-types.ts';
 import type { AccessHooks } from './hooks/hooks.ts';
 import type { Inspector } from './inspect/inspector.ts';
@@ -154,6 +155,14 @@ export class Broker {
     return this.#assembly.connections.drains;
   }
 
+  /**
+   * The usage and the data of each mount point's clients.
+   * @internal
+   */
+  get tenants(): TenantControl {
+    return this.#assembly.tenants;
+  }
+
   /** Adds, changes and removes readers while the broker runs. */
   get readers(): Readers {
     return this.#assembly.readers;
@@ -195,6 +204,7 @@ export class Broker {
   ): (stream: ByteStream, node?: string) => void {
     checkEntranceOptions(options, this.#context.hooks);
     const entrance = this.#newEntrance(options);
+    this.tenants.addListeners([entrance]);
     entrance.onPublishDecided = onPublishDecided;
     return (stream, node) => this.#assembly.accept(stream, entrance, node);
   }
@@ -260,6 +270,7 @@ export class Broker {
     if (fixed !== undefined) throw new RangeError(`limits.${fixed}: holds until the broker ends`);
     Object.assign(this.limits, changed);
     this.#context.durability?.quotas.configure(limits);
+    this.tenants.applyLimits();
     this.#clients.limitConnected();
   }
 
@@ -272,13 +283,14 @@ export class Broker {
   }
 
   /**
-   * Replaces the limits of single clients, users and groups, with immediate effect. Call it before
+   * Replaces the limits of single clients, users, groups and tenants, with immediate effect. Call it before
    * {@link start}, which may already publish to stored sessions. A client's groups are the array `identity.groups`.
    * @throws RangeError for an invalid rule; nothing changes then
    */
   setClientLimits(rules: readonly ClientLimitRule[]): void {
     if (rules.length === 0 && this.clientLimits.length === 0) return;
     this.#context.clientLimits.replace(rules);
+    this.tenants.applyLimits();
     this.#clients.limitConnected();
     this.#clients.limitOffline();
   }

@@ -10,6 +10,7 @@ export { LiveData } from './archive/live-data.ts';
 export { readStreamArchive } from './archive/stream-archive.ts';
 export { publishRatePolicies } from './connection/inbound-rate.ts';
 export { mountPointOf } from './connection/mounted-connection.ts';
+export type { TenantCounts } from './control/tenant-data.ts';
 export type { EventRecord, StoredEvents } from './events/event-record.ts';
 export { type RecordedAlarm, recordAlarm } from './events/recorded-alarm.ts';
 export { brokerMark, readBrokerMark } from './format/broker-mark.ts';
@@ -39,7 +40,7 @@ export { refusalCauses } from './refusals/causes.ts';
 export { loginPolicyCodes, verdictFields } from './refusals/login-codes.ts';
 export { refusedByPolicy, refusedByRule } from './refusals/refusal-facts.ts';
 export { refusalKinds } from './refusals/refusal-log.ts';
-export { mountPointFault } from './routing/mount-point.ts';
+export { mountPointFault, withWildcards } from './routing/mount-point.ts';
 export { isReserved, takesMessages } from './routing/reserved-topic.ts';
 export { sharedStrategyNames } from './routing/shared-strategy.ts';
 export { stampFields, topicRuleFaults } from './routing/topic-rules.ts';
@@ -47,9 +48,12 @@ export type { ClientDepartures } from './session/departure-log.ts';
 export { sessionTakeovers } from './session/session-owner.ts';
 export { ackLevels } from './settings/ack-level.ts';
 export {
+  clientLimitFault,
   clientLimitKinds,
   clientLimitNames,
+  clientLimitRanges,
   clientLimitRulesMax,
+  tenantOnlyLimitNames,
 } from './settings/client-limits.ts';
 export {
   brokerWideLimits,
@@ -74,4 +78,10 @@ export {
   sharesOf,
 } from './shares/share-map.ts';
 export { queueSettings as filledQueueOptions, streamFaults } from './streams/stream-options.ts';
+export {
+  summedUsage,
+  type TenantFigure,
+  type TenantUsage,
+  tenantFigures,
+} from './tenants/tenant-usage.ts';
 export { packetFields, shownUsername } from './trace/packet-text.ts';

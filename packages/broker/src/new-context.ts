@@ -54,6 +54,7 @@ import { type Limits, resolveLimits } from './settings/limits.ts';
 import { type QueueFullPolicy, queueFullPolicies } from './settings/queue-full-policy.ts';
 import { Births } from './sparkplug/births.ts';
 import type { Feeds } from './streams/feeds.ts';
+import { TenantTable } from './tenants/tenant-table.ts';
 import { SteadyClock } from './time/steady-clock.ts';
 import { TimerWheel } from './time/timer-wheel.ts';
 import { shownUsername } from './trace/packet-text.ts';
@@ -75,6 +76,7 @@ export interface BrokerParts {
   readonly refusals: RefusalLog;
   readonly departures: DepartureLog;
   readonly clientLimits: ClientLimitTable;
+  readonly tenants: TenantTable;
   readonly received: MessageCounts;
   readonly sent: MessageCounts;
   readonly latencies: Latencies;
@@ -141,6 +143,7 @@ export function newContext(options: BrokerOptions): BrokerParts {
   const turns = new Turns(clock, metrics);
   const ackLevelOf = ackRules(options.ackRules ?? []);
   const router = new Router(limits, random.uint32(), metrics, newStrategy, ackLevelOf);
+  const clientLimits = new ClientLimitTable();
   const parts: BrokerParts = {
     clock,
     random,
@@ -154,7 +157,8 @@ export function newContext(options: BrokerOptions): BrokerParts {
     metrics,
     refusals,
     departures: new DepartureLog(refusals.record),
-    clientLimits: new ClientLimitTable(),
+    clientLimits,
+    tenants: new TenantTable({ clock, limits, clientLimits }),
     received: new MessageCounts(),
     sent: new MessageCounts(),
     latencies,

@@ -14,6 +14,11 @@ export interface ConnectRules {
   readonly usernameAsClientId?: boolean | undefined;
   /** Confines clients to the topics with this prefix, which they do not see. Hooks see it. */
   readonly mountPoint?: string | undefined;
+  /**
+   * Adds the mount point to each Response Topic from a client, and removes it from each Response
+   * Topic to a client. Default: false, because MQTT passes a Response Topic on unchanged.
+   */
+  readonly mountResponseTopics?: boolean | undefined;
 }
 
 /** A rule that a CONNECT breaks. */

@@ -21,7 +21,7 @@ export interface Attribute {
 export type AttributeChanges = Readonly<Record<string, string | null>>;
 
 /** The JSON form in which attributes are stored. */
-type Stored = readonly (readonly [path: string, value: string, source: AttributeSource])[];
+export type StoredAttributes = [path: string, value: string, source: AttributeSource][];
 
 const pathLengthMax = 255;
 
@@ -39,7 +39,11 @@ export class Attributes {
 
   /** @param json the output of {@link Attributes.toString} */
   static parse(json: string): Attributes {
-    const items = JSON.parse(json) as Stored;
+    return Attributes.fromStored(JSON.parse(json));
+  }
+
+  /** @internal */
+  static fromStored(items: StoredAttributes): Attributes {
     return new Attributes(items.map(([path, value, source]) => ({ path, value, source })));
   }
 
@@ -67,9 +71,12 @@ export class Attributes {
   }
 
   toString(): string {
-    return JSON.stringify(
-      Array.from(this.values(), ({ path, value, source }) => [path, value, source]),
-    );
+    return JSON.stringify(this.toStored());
+  }
+
+  /** @internal */
+  toStored(): StoredAttributes {
+    return Array.from(this.values(), ({ path, value, source }) => [path, value, source]);
   }
 
   /**

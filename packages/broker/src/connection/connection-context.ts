@@ -10,6 +10,7 @@ import type { RefusalLog } from '../refusals/refusal-log.ts';
 import type { UnavailablePolicy } from '../refusals/temporary-refusal.ts';
 import type { DepartureLog } from '../session/departure-log.ts';
 import type { ClientLimitTable } from '../settings/client-limits.ts';
+import type { TenantTable } from '../tenants/tenant-table.ts';
 import type { SteadyClock } from '../time/steady-clock.ts';
 import type { TimerWheel } from '../time/timer-wheel.ts';
 import type { PublishRatePolicy } from './inbound-rate.ts';
@@ -22,6 +23,7 @@ export interface ConnectionContext extends OutboxContext, WriterContext {
   readonly refusals: RefusalLog;
   readonly departures: DepartureLog;
   readonly clientLimits: ClientLimitTable;
+  readonly tenants: TenantTable;
   readonly turns: Turns;
   readonly load: LoadMonitor;
   readonly unfinished: UnfinishedConnects;

@@ -170,9 +170,9 @@ export class Connection extends ReadingSide implements StreamHandlers, Outlet {
   applyLimits(): void {
     const { limits, clientLimits } = this.context;
     const own =
-      this.session === null ? null : clientLimits.ofClient(this.client, this.session.owner);
+      this.session === null ? null : clientLimits.ofClient(this.session, this.client.identity);
     if (this.session !== null) this.session.ownLimits = own;
-    this.limitInput(own === null ? limits : { ...limits, ...own.limits });
+    this.limitInput(own === null ? limits : { ...limits, ...own.limits }, this.session?.tenant);
   }
 
   onEnd(): void {

@@ -1,13 +1,15 @@
 /**
- * A connection on a listener with a mount point. It removes the prefix from outgoing topics. As a
- * subclass, it costs other connections nothing.
+ * A connection on a listener with a mount point. It removes the prefix from outgoing topics, and
+ * counts for its tenant. As a subclass, it costs other connections nothing.
  */
 import type { QoS } from '@godwit/protocol';
-import type { ClientInfo } from '../hooks/hook-types.ts';
+import type { ClientInfo, ConnectRefusal } from '../hooks/hook-types.ts';
 import { Message } from '../message/message.ts';
+import { cutResponseTopic } from '../message/response-topic.ts';
 import { sharedPayloadBytes } from '../message/shared-block.ts';
 import { filledMountPoint } from '../routing/mount-point.ts';
 import { Connection } from './connection.ts';
+import { Phase } from './phase.ts';
 
 export class MountedConnection extends Connection {
   /** The listener's mount point, until {@link mount} fills in its variables. */
@@ -41,11 +43,37 @@ export class MountedConnection extends Connection {
   ): boolean {
     // The outbox does not copy a large payload, so its bytes have to last.
     const source = message.payloadSize >= sharedPayloadBytes ? message.kept() : message;
-    return super.publish(this.#unmounted(source), header, packetId, identifiers);
+    const view = this.#unmounted(source);
+    if (!super.publish(view, header, packetId, this.#unmountResponseTopic(view, identifiers)))
+      return false;
+    this.session!.tenant?.countSent(message.payloadSize);
+    return true;
   }
 
   override fits(message: Message, qos: QoS, identifiers: Uint8Array | null): boolean {
-    return super.fits(this.#unmounted(message), qos, identifiers);
+    const view = this.#unmounted(message);
+    return super.fits(view, qos, this.#unmountResponseTopic(view, identifiers));
+  }
+
+  override refuse(
+    reasonCode: number,
+    details?: Partial<ConnectRefusal>,
+    isExplained?: boolean,
+  ): void {
+    const tenant = this.context.tenants.get(this.#mountPoint);
+    if (tenant !== undefined && this.phase === Phase.connecting) tenant.refusals += 1;
+    super.refuse(reasonCode, details, isExplained);
+  }
+
+  /**
+   * Removes the mount point from the Response Topic of `view`, without copying the payload.
+   * @returns the encoded properties to write before those of the view, including `identifiers`
+   */
+  #unmountResponseTopic(view: Message, identifiers: Uint8Array | null): Uint8Array | null {
+    if (view.propertiesStart === view.propertiesEnd) return identifiers;
+    if (!this.ticket.entrance.rules.mountResponseTopics) return identifiers;
+    const moved = cutResponseTopic(view, this.#mountPoint);
+    return moved && identifiers ? Buffer.concat([identifiers, moved]) : (moved ?? identifiers);
   }
 
   /** A view of a message whose topic lacks the mount point. */
@@ -66,6 +94,20 @@ export class MountedConnection extends Connection {
   override understands(): boolean {
     return false;
   }
+}
+
+/**
+ * Adds a client's mount point to the Response Topic in `properties`, if its listener asks for that.
+ * @returns false if the topic would be too long for MQTT
+ */
+export function mountResponseTopic(
+  { mountPoint, ticket }: Connection,
+  properties: { responseTopic?: string | undefined } | undefined,
+): boolean {
+  if (properties?.responseTopic === undefined || !ticket.entrance.rules.mountResponseTopics)
+    return true;
+  properties.responseTopic = mountPoint + properties.responseTopic;
+  return Buffer.byteLength(properties.responseTopic) <= 65_535;
 }
 
 /**

@@ -19,6 +19,7 @@ import type { Timer } from '@godwit/runtime';
 import type { ByteStream } from '@godwit/transport';
 import { connectionBytes, packetCopies, smallBytes } from '../load/memory-budget.ts';
 import type { Limits } from '../settings/limits.ts';
+import type { Tenant } from '../tenants/tenant.ts';
 import type { ConnectionContext } from './connection-context.ts';
 import type { ConnectionEvents } from './connection-events.ts';
 import type { DiskBacklog } from './disk-backlog.ts';
@@ -217,11 +218,11 @@ export abstract class ReadingSide extends SendingSide {
   }
 
   /** Changes the limits on rates and payloads. Unchanged rates keep their state. */
-  protected limitInput(limits: Limits): void {
+  protected limitInput(limits: Limits, tenant: Tenant | undefined): void {
     const { rate, context } = this;
     this.payloadBytesMax = limits.payloadBytesMax;
-    if (rate?.enforces(limits)) return;
-    this.rate = InboundRate.of(limits, context.publishRatePolicy, context.clock);
+    if (rate?.enforces(limits, tenant)) return;
+    this.rate = InboundRate.of(limits, context.publishRatePolicy, context.clock, tenant);
     if (rate?.isOver && this.#pause !== null) {
       // The debt under the old rate no longer counts.
       this.#pause.cancel();

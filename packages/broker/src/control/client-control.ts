@@ -62,8 +62,7 @@ export class ClientControl {
     const { sessions, clientLimits } = this.#context;
     for (const session of sessions.values()) {
       if (session.isConnected) continue;
-      const { clientId, owner, ownLimits } = session;
-      session.ownLimits = clientLimits.of(clientId, owner, ownLimits?.groups ?? []);
+      session.ownLimits = clientLimits.of(session, session.ownLimits?.groups ?? []);
     }
   }
 

@@ -1,11 +1,14 @@
 /** The log positions of one session's queued messages, oldest first, as a linked list of rows. */
 import { StoredDelivery } from '../session/delivery.ts';
+import type { Tenant } from '../tenants/tenant.ts';
 import { DeliveryRows } from './delivery-rows.ts';
 
 export class DeliveryList {
   /** Sum of the messages' sizes. */
   bytes = 0;
   length = 0;
+  /** Set if the bytes also count for a tenant. Other queues spend no memory on it. */
+  declare tenant: Tenant | undefined;
   /** The oldest and the newest row. They mean nothing while the list is empty. */
   #head = 0;
   #tail = 0;
@@ -37,7 +40,7 @@ export class DeliveryList {
     else this.#rows.link(this.#tail, row);
     this.#tail = row;
     this.length += 1;
-    this.bytes += size;
+    this.#count(size);
   }
 
   /** Removes the oldest row. */
@@ -45,7 +48,7 @@ export class DeliveryList {
     const row = this.#head;
     this.#head = this.#rows.next(row);
     this.length -= 1;
-    this.bytes -= this.#rows.size(row);
+    this.#count(-this.#rows.size(row));
     this.#rows.remove(row);
   }
 
@@ -85,5 +88,10 @@ export class DeliveryList {
 
   clear(): void {
     while (this.length > 0) this.shift();
+  }
+
+  #count(bytes: number): void {
+    this.bytes += bytes;
+    if (this.tenant !== undefined) this.tenant.queuedBytes += bytes;
   }
 }

@@ -1,9 +1,9 @@
 /** Decides when the records of sessions and subscriptions are written, and retries on a full disk. */
 import { type Engine, EngineError } from '@godwit/storage';
-import type { AttributeTable } from '../attributes/attribute-table.ts';
 import { subscriptionKey, writeSession, writeSubscription } from '../format/session-record.ts';
 import type { Subscription } from '../routing/subscription.ts';
 import { neverExpires, type Session } from '../session/session.ts';
+import { storedAttributes } from '../session/stored-attributes.ts';
 import type { SteadyClock } from '../time/steady-clock.ts';
 import type { TimerWheel } from '../time/timer-wheel.ts';
 import { durableOf } from './durable-session.ts';
@@ -11,7 +11,6 @@ import { durableOf } from './durable-session.ts';
 export interface RecordsContext {
   readonly clock: SteadyClock;
   readonly wheel: TimerWheel;
-  readonly attributes: AttributeTable<Session>;
 }
 
 export class Records {
@@ -53,7 +52,7 @@ export class Records {
     const { expirySeconds, outlet, owner } = session;
     const isEndless = outlet !== null || expirySeconds === neverExpires;
     const expiresAtMs = isEndless ? 0 : context.clock.steadyMs() + context.wheel.leftMs(session);
-    const attributes = context.attributes.of(session)?.toString() ?? '';
+    const attributes = storedAttributes(session);
     const { number } = durable;
     const record = { number, expirySeconds, expiresAtMs, owner, attributes };
     this.#lastPut = this.#engine.sessions.put(

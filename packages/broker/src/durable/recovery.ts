@@ -5,8 +5,6 @@
  */
 import { topicMatchesFilter } from '@godwit/protocol';
 import type { AcceptLog, Engine, Table } from '@godwit/storage';
-import type { AttributeTable } from '../attributes/attribute-table.ts';
-import { Attributes } from '../attributes/attributes.ts';
 import { type BrokerMark, brokerMark, readBrokerMark } from '../format/broker-mark.ts';
 import { EntryView } from '../format/entry-view.ts';
 import {
@@ -30,6 +28,7 @@ import type { Subscription } from '../routing/subscription.ts';
 import { retainedWalk } from '../session/retained-feed.ts';
 import { neverExpires, type Session } from '../session/session.ts';
 import type { SessionTable } from '../session/session-table.ts';
+import { restoreAttributes } from '../session/stored-attributes.ts';
 import { PendingWill } from '../session/will.ts';
 import { jumpMinMs, type SteadyClock } from '../time/steady-clock.ts';
 import type { Acceptor } from './acceptor.ts';
@@ -45,7 +44,6 @@ import type { WillStore } from './will-store.ts';
 export interface RecoveryContext {
   readonly clock: SteadyClock;
   readonly sessions: SessionTable;
-  readonly attributes: AttributeTable<Session>;
   readonly retained: Retained;
   readonly homes: OtherHomes | null;
   readonly admission: { readonly bans: { load(movedMs: number): Promise<void> } };
@@ -259,13 +257,12 @@ export class Recovery {
 
   /** Restores a session's record. During a preload, it may replace or remove an earlier record. */
   #session(clientId: string, bytes: Uint8Array | null): void {
-    const { sessions, attributes } = this.#context;
+    const { sessions } = this.#context;
     const record = bytes && readSession(bytes);
     const earlier = this.#postponed && sessions.get(clientId);
     let durable = earlier ? durableOf(earlier) : null;
     if (durable !== null) {
       this.#expiries.delete(durable);
-      attributes.set(durable.session, undefined);
       if (durable.number !== record?.number) {
         this.#forgetSession(durable);
         durable = null;
@@ -278,7 +275,8 @@ export class Recovery {
     session.expirySeconds = expirySeconds;
     sessions.give(session, record.owner);
     durable.isRecorded = true;
-    if (record.attributes !== '') attributes.set(session, Attributes.parse(record.attributes));
+    if (earlier || record.attributes !== '')
+      restoreAttributes(sessions, session, record.attributes);
     this.#seen(number);
     if (expirySeconds !== neverExpires) this.#expiries.set(durable, record.expiresAtMs);
   }

@@ -16,6 +16,7 @@ import { OfferOutcome } from '../session/outcome.ts';
 import type { Outlet } from '../session/outlet.ts';
 import { queueRoomBytes } from '../session/queue-memory.ts';
 import type { BacklogMove, QueueOwner, SessionQueue } from '../session/session-queue.ts';
+import type { Tenant } from '../tenants/tenant.ts';
 import type { BroadcastCache } from './broadcast-cache.ts';
 import { DeliveryList } from './delivery-list.ts';
 import { passOnStored } from './pass-on-stored.ts';
@@ -117,18 +118,20 @@ export class StoredQueue implements SessionQueue {
     );
   }
 
+  chargeTo(tenant: Tenant | undefined): void {
+    this.waiting.tenant = tenant;
+  }
+
   hasRoomFor(size: number): boolean {
-    const { outlet, inflightMax, context } = this.#session;
-    // Under `drop-oldest`, a lack of room would drop stored messages, which memory must never cause.
-    if (context.queueFullPolicy !== 'drop-oldest' && !this.#hasMemory()) return false;
+    const { context } = this.#session;
+    // Under `drop-oldest`, a lack of room would drop stored messages, which other queues must never cause.
+    if (context.queueFullPolicy !== 'drop-oldest' && !this.#hasCommonRoom(size)) return false;
     const { length, messagesMax } = this;
     const ownMax = this.#session.ownLimits?.limits.queueBytesMax;
     const fits =
       this.bytes + size <= (ownMax ?? this.#parts.quotas.bytesMax(length + 1, this.bytes + size));
     if (fits && length < messagesMax) return true;
-    // Messages that will be sent as soon as they are durable do not count against the limit.
-    const isFlowing = outlet !== null && this.waiting.length === 0;
-    const sendable = isFlowing ? inflightMax - this.#session.inflightMessages : 0;
+    const sendable = this.#sendable;
     if (length < sendable) return true;
     return sendable > 0 && length - sendable < messagesMax && fits;
   }
@@ -141,7 +144,10 @@ export class StoredQueue implements SessionQueue {
     identifiers: Uint8Array | null,
     groupFilter: string | null,
   ): OfferOutcome {
-    if (this.#session.context.queueFullPolicy === 'drop-oldest' && !this.#hasMemory()) {
+    if (
+      this.#session.context.queueFullPolicy === 'drop-oldest' &&
+      !this.#hasCommonRoom(message.size)
+    ) {
       reportFullQueue(this.#session);
       return OfferOutcome.queueFull;
     }
@@ -152,16 +158,14 @@ export class StoredQueue implements SessionQueue {
 
   /** Counts a message that is on its way to the disk. */
   offered(size: number): void {
-    this.#offered += 1;
-    this.#offeredBytes += size;
+    this.#countOffered(1, size);
   }
 
   /** Sends or queues a message that has become durable. `entry` is at this session's target. */
   arrived(entry: EntryView, at: number): void {
     const { number, size } = entry;
     const place = placeOf(entry.termsOffset(), entry.qos, entry.isShared);
-    this.#offered -= 1;
-    this.#offeredBytes -= size;
+    this.#countOffered(-1, -size);
     this.#arrivedUpTo = number;
     const { outlet } = this.#session;
     if (
@@ -312,6 +316,25 @@ export class StoredQueue implements SessionQueue {
   /** The outbound window, or null if nothing is in flight. An offline session then needs no window. */
   get #busyWindow(): QueueOwner['outbound'] | null {
     return this.#session.inflightMessages === 0 ? null : this.#session.outbound;
+  }
+
+  /** How many messages will be sent as soon as they are durable. They count against no limit. */
+  get #sendable(): number {
+    const { outlet, inflightMax, inflightMessages } = this.#session;
+    return outlet !== null && this.waiting.length === 0 ? inflightMax - inflightMessages : 0;
+  }
+
+  #countOffered(messages: number, bytes: number): void {
+    const { tenant } = this.waiting;
+    this.#offered += messages;
+    this.#offeredBytes += bytes;
+    if (tenant !== undefined) tenant.queuedBytes += bytes;
+  }
+
+  /** Whether the tenant's limit and the memory budget, which other queues share, have room. */
+  #hasCommonRoom(size: number): boolean {
+    const isTenantFull = this.waiting.tenant?.hasRoom('queuedBytes', size) === false;
+    return (!isTenantFull || this.length < this.#sendable) && this.#hasMemory();
   }
 
   #hasMemory(): boolean {

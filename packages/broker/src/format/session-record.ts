@@ -69,8 +69,13 @@ export function formatOfUser(
 /** The data format in which a flow can have a part on every home. */
 export const flowPartsFormat = 8;
 
+/** The data format that has client limits for a mount point, or with `inflightMax`. */
+const tenantLimitsFormat = 8;
+
 /** The oldest data format whose readers know a stored setting with this key and document. */
 export function formatOfSetting(key: string, document: object = {}): number {
+  if (key.startsWith('client-limits/mountPoint:')) return tenantLimitsFormat;
+  if (key.startsWith('client-limits/') && 'inflightMax' in document) return tenantLimitsFormat;
   return key.startsWith('flows/') && 'everyHome' in document ? flowPartsFormat : settingsFormat;
 }
 

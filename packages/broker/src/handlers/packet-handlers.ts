@@ -120,6 +120,7 @@ function onGone(context: HandlerContext, connection: Connection, reason: LeaveRe
   const isGoodbye = closedByClient && reasonCode === ReasonCode.normalDisconnection;
   const { sessions, hooks, hookRunner, admission } = context;
   admission.exit(connection.client, closedByClient ? null : reasonCode);
+  if (session.tenant !== undefined) session.tenant.connections -= 1;
   const isWillWithdrawn = isGoodbye && session.outlet === connection && session.will !== null;
   // The will's removal comes first, so that the offline record can share its write.
   if (isWillWithdrawn) session.will?.discard(true);

@@ -142,8 +142,12 @@ export class PublishAcceptance {
   }
 
   #recordUnretained(connection: Connection, message: Message): void {
-    if (retainedShortage(this.#context, message) === 'memory')
-      this.#context.refusals.note(connection.client, { topic: message.topic, detail: noMemory });
+    const { retained, refusals } = this.#context;
+    const tenant = retained.fullTenant(message);
+    const detail = tenant
+      ? `the tenant ${tenant.mountPoint} has reached its retainedMessagesMax or retainedBytesMax`
+      : retainedShortage(this.#context, message) === 'memory' && noMemory;
+    if (detail) refusals.note(connection.client, { topic: message.topic, detail });
     recordRefusal(connection, message, 'quota');
   }
 
@@ -156,6 +160,7 @@ export class PublishAcceptance {
     const { metrics, received, hooks, load } = this.#context;
     metrics.messagesReceived += 1;
     received.add(connection.version, message.qos, 1, message.payloadSize);
+    connection.session!.tenant?.countReceived(message.payloadSize);
     if (message.qos === 0 && load.isOverloaded) {
       metrics.messagesDroppedOverload += 1;
       recordRefusal(connection, message, 'busy');

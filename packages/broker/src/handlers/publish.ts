@@ -7,6 +7,7 @@ import { isUtf8 } from 'node:buffer';
 import { ProtocolError, ReasonCode } from '@godwit/protocol';
 import { PublishView } from '@godwit/protocol/internal';
 import type { Connection } from '../connection/connection.ts';
+import { mountResponseTopic } from '../connection/mounted-connection.ts';
 import { checkUnreleased } from '../durable/unreleased-limit.ts';
 import { publishedMessage } from '../hooks/hook-arguments.ts';
 import { receiversPerTurn, type Turns, Work } from '../load/turns.ts';
@@ -98,6 +99,7 @@ export class PublishHandler {
     const target = isVerbatim ? route : this.#routes.redirect(connection, route);
     if (
       target === route &&
+      (isVerbatim || connection.mountPoint === '') &&
       connection.site === undefined &&
       skipped === null &&
       (reader.header & flagBits) === 0 &&
@@ -252,9 +254,9 @@ export class PublishHandler {
     } else {
       message.setWithoutAlias(view, route.topic, route.topicBytes, connection.client.clientId);
     }
-    // The packet's bytes still hold the topic from before a rewrite.
-    if (route !== connection.route)
-      message = encodeMessage(publishedMessage(message), message.publisher);
+    // The packet's bytes still hold the topics from before a rewrite or a mount point.
+    if (route !== connection.route || connection.mountPoint !== '')
+      message = reencoded(connection, message);
     if (view.messageExpiryAt >= 0) message.startExpiry(this.#context.clock.steadyMs());
     if (view.retain || route.hasAfterStep) {
       const { accounts } = this.#context.retained;
@@ -262,6 +264,17 @@ export class PublishHandler {
     }
     return message;
   }
+}
+
+/** Encodes a message again, with its final topic and Response Topic. */
+function reencoded(connection: Connection, message: Message): Message {
+  const fields = publishedMessage(message);
+  if (mountResponseTopic(connection, fields.properties))
+    return encodeMessage(fields, message.publisher);
+  throw new ProtocolError(
+    ReasonCode.topicNameInvalid,
+    'the Response Topic is too long with its mount point',
+  );
 }
 
 /** Drops the message but keeps the connection: after a disconnect, the client would resend it. */

@@ -35,6 +35,7 @@ import {
 import type { ChecksContext, ConnectChecks } from './connect-checks.ts';
 import { refuseAdmission } from './refuse-admission.ts';
 import { whyNoSessionRoom } from './session-room.ts';
+import { tenantAdmits } from './tenant-admission.ts';
 import { welcomeSite } from './welcome-site.ts';
 
 export interface OpenerContext extends ChecksContext {
@@ -155,8 +156,11 @@ export class SessionOpener {
       expirySeconds !== neverExpires ||
       session.expirySeconds !== neverExpires ||
       session.owner !== owner ||
+      (session.tenant?.mountPoint ?? '') !== connection.mountPoint ||
       before?.toString() !== attributes.of(session)?.toString();
     sessions.give(session, owner);
+    sessions.mount(session, connection.mountPoint);
+    session.tenant?.countConnect();
     connection.applyLimits();
     session.expirySeconds = expirySeconds;
     return isChanged;
@@ -220,7 +224,7 @@ export class SessionOpener {
       return false;
     }
     const why = whyNoSessionRoom(this.#context, clientId, owner, expirySeconds, packet.will);
-    if (why === null) return true;
+    if (why === null) return tenantAdmits(connection, sessions.get(clientId));
     metrics.sessionsRefused += 1;
     connection.refuseFor(why, ReasonCode.quotaExceeded);
     return false;

@@ -3,6 +3,7 @@
 import { isUtf8 } from 'node:buffer';
 import { type ConnectPacket, ReasonCode, type Will } from '@godwit/protocol';
 import type { Connection } from '../connection/connection.ts';
+import { mountResponseTopic } from '../connection/mounted-connection.ts';
 import type { ClientInfo } from '../hooks/hook-types.ts';
 import { admitsTopic, type ControlContext } from '../routing/control-characters.ts';
 import { isReserved } from '../routing/reserved-topic.ts';
@@ -27,7 +28,9 @@ export function mountWill(
   if (will === undefined) return 0;
   const { client, context, mountPoint } = connection;
   will.topic = mountPoint + will.topic;
-  const refusal = willRefusal(will, client, rules);
+  const refusal = mountResponseTopic(connection, will.properties)
+    ? willRefusal(will, client, rules)
+    : ReasonCode.topicNameInvalid;
   if (refusal !== 0)
     context.refusals.note(client, {
       detail: `its will for ${quotedTopic(will.topic)}`,

@@ -13,6 +13,7 @@ import type { TopicRules } from '../routing/topic-rules.ts';
 import type { DepartureLog } from '../session/departure-log.ts';
 import type { Session } from '../session/session.ts';
 import type { SessionTable } from '../session/session-table.ts';
+import type { TenantTable } from '../tenants/tenant-table.ts';
 import type { SteadyClock } from '../time/steady-clock.ts';
 import type { TimerWheel } from '../time/timer-wheel.ts';
 
@@ -22,6 +23,7 @@ export interface InspectContext {
   readonly memory: MemoryBudget;
   readonly wheel: TimerWheel;
   readonly departures: DepartureLog;
+  readonly tenants: TenantTable;
   readonly sessions: SessionTable;
   readonly attributes: AttributeTable<Session>;
   readonly admission: { readonly bans: Bans };

@@ -7,10 +7,12 @@ import { MemoryBudget, subscriptionBytes } from '../load/memory-budget.ts';
 import { openSearchBytes } from '../mesh/search/retained-search.ts';
 import type { Message } from '../message/message.ts';
 import { Metrics } from '../metrics/metrics.ts';
+import { finalTopic } from '../publishing/delayed-messages.ts';
 import type { Delivery } from '../session/delivery.ts';
 import { MemoryQueue } from '../session/memory-queue.ts';
 import { Session } from '../session/session.ts';
 import { willBytes } from '../session/will.ts';
+import { tenantGauges } from '../tenants/tenant-usage.ts';
 import type { InspectContext } from './inspect-context.ts';
 
 type Figures = Record<string, [kept: number, found: number]>;
@@ -23,6 +25,7 @@ export function miscountsOf(context: InspectContext, connections: Iterable<Conne
     ...sessionFigures(context),
     ...queueFigures(context, fresh),
     ...retainedFigures(context, fresh),
+    ...tenantFigures(context),
     'large payloads': [memory.payloadBytes, fresh.payloadBytes],
     connections: [metrics.connectionsOpen, sum(connections, () => 1)],
     'memory of connections': [memory.connections, sum(connections, one => one.idleBytes)],
@@ -33,6 +36,31 @@ export function miscountsOf(context: InspectContext, connections: Iterable<Conne
   return Object.entries(figures)
     .filter(([, [kept, found]]) => kept !== found)
     .map(([name, [kept, found]]) => `${name}: counted ${kept}, found ${found}`);
+}
+
+function tenantFigures({ tenants, sessions, retained, clock }: InspectContext): Figures {
+  const figures: Figures = {};
+  for (const tenant of tenants.values()) {
+    const { mountPoint } = tenant;
+    const own = [...sessions.values()].filter(one => one.tenant === tenant);
+    const sizes = [
+      ...retained
+        .all(clock)
+        .flatMap(one =>
+          one && tenants.mountPointOf(finalTopic(one)) === mountPoint ? [one.size] : [],
+        ),
+    ];
+    const found = {
+      connections: sum(own, one => Number(one.isConnected)),
+      sessions: own.length,
+      queuedBytes: sum(own, one => one.queue.bytes),
+      retainedMessages: sizes.length,
+      retainedBytes: sum(sizes, size => size),
+    };
+    for (const gauge of tenantGauges)
+      figures[`${gauge} of ${mountPoint}`] = [tenant[gauge], found[gauge]];
+  }
+  return figures;
 }
 
 function sessionFigures(context: InspectContext): Figures {

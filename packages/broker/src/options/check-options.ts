@@ -155,6 +155,7 @@ export const entranceNames: readonly string[] = Object.keys({
   requiredClientIdPrefix: true,
   usernameAsClientId: true,
   mountPoint: true,
+  mountResponseTopics: true,
 } satisfies Record<keyof EntranceOptions, true>);
 const listenerNames = [
   ...entranceNames,
@@ -163,7 +164,7 @@ const listenerNames = [
 ];
 /** The options without which a listener admits more clients, or lets them do more. */
 const guardNames = [
-  ...['access', 'allowsOrigin', 'mountPoint', 'proxyProtocol'],
+  ...['access', 'allowsOrigin', 'mountPoint', 'mountResponseTopics', 'proxyProtocol'],
   ...['requiredClientIdPrefix', 'usernameAsClientId'],
 ];
 const originAliases = ['verifyClient', 'origin', 'origins', 'allowedOrigins', 'checkOrigin'];

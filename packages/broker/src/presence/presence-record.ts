@@ -13,6 +13,8 @@ export interface PresenceRecord {
   readonly clientid: string;
   /** Absent unless an authenticator has verified it. */
   readonly username?: string | undefined;
+  /** Absent unless the client's listener has a mount point. */
+  readonly mountpoint?: string | undefined;
   readonly ipaddress: string;
   readonly proto_ver: number;
   /** In seconds. */

@@ -102,7 +102,7 @@ export class Presence {
 
   /** @param owner the verified user name */
   connected(
-    connection: { readonly client: ClientInfo },
+    connection: { readonly client: ClientInfo; readonly mountPoint: string },
     { cleanStart, keepAlive }: Pick<ConnectPacket, 'cleanStart' | 'keepAlive'>,
     owner: string | null,
   ): void {
@@ -113,6 +113,7 @@ export class Presence {
       online: true,
       clientid: client.clientId,
       username: owner ?? undefined,
+      mountpoint: connection.mountPoint || undefined,
       ipaddress: client.remoteAddress,
       proto_ver: client.protocolVersion,
       keepalive: keepAlive,

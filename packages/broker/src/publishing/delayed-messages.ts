@@ -24,7 +24,7 @@ interface Header {
   readonly messageExpiryInterval: number | undefined;
 }
 
-const delayedPrefix = '$godwit-delayed/';
+export const delayedPrefix = '$godwit-delayed/';
 const publishedAtOnce = 256;
 
 /**
@@ -173,24 +173,35 @@ export class DelayedMessages {
   }
 }
 
+/** The topic to which a delayed message will be published; for any other message, its own topic. */
+export function finalTopic(message: Message): string {
+  const isDelayed = message.topic.startsWith(delayedPrefix) && isMarked(message);
+  return (isDelayed ? headerOf(message.payload)?.topic : undefined) ?? message.topic;
+}
+
+function headerOf(payload: Uint8Array): Header | null {
+  try {
+    const header: Header = JSON.parse(
+      Buffer.from(payload.subarray(0, payload.indexOf(0x0a))).toString(),
+    );
+    return typeof header.topic === 'string' ? header : null;
+  } catch {
+    return null;
+  }
+}
+
 /** @returns null for a message that `wrap` did not make */
 function unwrap(waiting: Message): MessageInit | null {
   const { qos, payload } = publishedMessage(waiting);
   const { subscriptionIdentifiers: _mark, ...properties } = decodePublishProperties(waiting)!;
-  const end = payload.indexOf(0x0a);
-  try {
-    const { topic, retain, ...expiry } = JSON.parse(
-      Buffer.from(payload.subarray(0, end)).toString(),
-    ) as Header;
-    if (typeof topic !== 'string') return null;
-    return {
-      topic,
-      retain,
-      qos,
-      payload: payload.subarray(end + 1),
-      properties: { ...properties, ...expiry },
-    };
-  } catch {
-    return null;
-  }
+  const header = headerOf(payload);
+  if (header === null) return null;
+  const { topic, retain, ...expiry } = header;
+  return {
+    topic,
+    retain,
+    qos,
+    payload: payload.subarray(payload.indexOf(0x0a) + 1),
+    properties: { ...properties, ...expiry },
+  };
 }

@@ -54,6 +54,10 @@ export interface ReaderOwner {
   readonly canWait?: boolean;
   /** A message has become durable. @returns the time to store with it */
   arrived(timeMs: number): number;
+  /** A publisher's message is on its way to the disk. */
+  offered?(message: Message): void;
+  /** The oldest message was deleted at `bytesMax`. */
+  overflowed?(): void;
   /** The ranges of finished messages above the oldest unfinished one. */
   finished?(): OutboundProgress['done'];
 }
@@ -341,6 +345,7 @@ export class QueueReader implements Reader, Receiver, SessionReader {
   offer(message: Message): void {
     const isMissed = message.qos === 0 && (this.#isDiskBehind() || this.refuses(message.size));
     if (isMissed || !this.#store(message)) this.#dropped += 1;
+    else this.owner?.offered?.(message);
   }
 
   /** Each message needs its own entry in the accept log. */
@@ -433,6 +438,7 @@ export class QueueReader implements Reader, Receiver, SessionReader {
     while (backlog.bytes + held.bytes > this.bounds.bytesMax && backlog.length + held.length > 1) {
       this.done(backlog.length > 0 ? backlog.firstNumber : held.firstNumber);
       this.#dropped += 1;
+      this.owner?.overflowed?.();
     }
   }
 

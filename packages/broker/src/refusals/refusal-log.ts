@@ -123,6 +123,11 @@ class Section {
 export class RefusalLog {
   /** Gets each end at once, except those of a shutdown. It must not throw or call the broker. */
   onEnd: ((end: ConnectionEnd) => void) | null = null;
+  /**
+   * Gets each refusal that is counted. It must not throw.
+   * @internal
+   */
+  onCounted: ((kind: RefusalKind, clientId: string, count: number) => void) | null = null;
   /** The record that holds the entries. It is for Godwit's own packages, and may change in any release. */
   readonly record: EventRecord = new EventRecord();
   readonly #clock: Clock;
@@ -250,6 +255,7 @@ export class RefusalLog {
   add(kind: RefusalKind, cause: RefusalCause, client: RefusedClient, topic = '', count = 1): void {
     const { totals } = this.#sections.get(kind)!;
     totals.set(cause, (totals.get(cause) ?? 0) + count);
+    this.onCounted?.(kind, client.clientId, count);
     this.#write(kind, cause, client, topic, count);
   }
 

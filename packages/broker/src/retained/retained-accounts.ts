@@ -17,6 +17,14 @@ import type { Limits } from '../settings/limits.ts';
 /** Why a message cannot be retained: a limit on retained messages, or the memory budget. */
 export type Shortage = 'limit' | 'memory';
 
+/** The account of a tenant, which counts the retained messages below its mount point exactly. */
+export interface TenantAccount {
+  readonly mountPoint: string;
+  retainedMessages: number;
+  retainedBytes: number;
+  hasRoom(gauge: 'retainedMessages' | 'retainedBytes', growth: number): boolean;
+}
+
 interface AccountsContext {
   readonly limits: Limits;
   readonly metrics: Metrics;
@@ -24,7 +32,7 @@ interface AccountsContext {
 }
 
 /** Account without a quota: the embedding program, and messages stored without an account. */
-const uncounted = 0;
+export const uncounted = 0;
 
 const accounts = 1 << 14;
 /** An account may use this multiple of the free space: nine tenths of the store if it is alone. */

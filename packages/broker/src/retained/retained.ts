@@ -12,7 +12,12 @@ import { sharedPayloadBytes } from '../message/shared-block.ts';
 import type { Metrics } from '../metrics/metrics.ts';
 import type { Limits } from '../settings/limits.ts';
 import type { SteadyClock } from '../time/steady-clock.ts';
-import { RetainedAccounts, type Shortage } from './retained-accounts.ts';
+import {
+  RetainedAccounts,
+  type Shortage,
+  type TenantAccount,
+  uncounted,
+} from './retained-accounts.ts';
 import { RetainedRecords } from './retained-record.ts';
 import { root, TopicNodes } from './topic-nodes.ts';
 import { TopicWalk } from './topic-walk.ts';
@@ -41,6 +46,12 @@ export interface RetainedBelow {
   readonly below: number;
 }
 
+/** A message that asks for room. The topic null stands for any new topic. */
+type Wanted = Message | { topic: string | null; account: number; size: number };
+
+/** Finds the tenant for which a message counts. A delayed message has its topic in its payload. */
+type TenantOf = (topic: string, message?: Message) => TenantAccount | undefined;
+
 export class Retained {
   /** Gets the topic of each message that is put or removed by a publisher. */
   onPut: ((topic: string) => void) | null = null;
@@ -48,6 +59,8 @@ export class Retained {
   onExpired: ((topic: string) => void) | null = null;
   /** Gets the deadline of each message that is put with an expiry. */
   onExpiring: ((expiresAtMs: number) => void) | null = null;
+  /** Null until a listener has a mount point. */
+  #tenantOf: TenantOf | null = null;
   readonly #nodes: TopicNodes;
   readonly #records: RetainedRecords;
   /** Large messages by node. */
@@ -93,6 +106,22 @@ export class Retained {
   /** Like {@link shortage} for a message of this size. @param topic null for any new topic */
   shortageFor(topic: string | null, account: number, size: number): Shortage | null {
     return this.#shortageAt(topic === null ? root : this.#find(topic), { topic, account, size });
+  }
+
+  /** The message's tenant, if its limits have no room for the message on a new topic. */
+  fullTenant(message: Message): TenantAccount | undefined {
+    return this.#fullTenant(message, true, message.size);
+  }
+
+  /** Counts all messages for their tenants, now and from now on. It visits every message at once. */
+  countForTenants(tenantOf: TenantOf): void {
+    this.#tenantOf = tenantOf;
+    const walk = new TopicWalk(this.#nodes, '#', false);
+    for (;;) {
+      if (walk.advance()) this.#countForTenant(this.#messageAt(walk.node, this.#single), 1);
+      else if (walk.node === root) break;
+    }
+    walk.close();
   }
 
   countRefusal(shortage: Shortage): void {
@@ -148,6 +177,7 @@ export class Retained {
     this.#metrics.retainedMessages += 1;
     this.#metrics.retainedBytes += size;
     this.accounts.add(message.account, 1, size);
+    if (this.#tenantOf !== null) this.#countForTenant(message, 1);
     if (size < largeBytes) {
       this.#records.write(node, message, atSeconds);
       if (before === large) this.#large.delete(node);
@@ -245,19 +275,33 @@ export class Retained {
     return this.match('#', clock, false);
   }
 
-  #shortageAt(
-    node: number,
-    wanted: { topic: string | null; account: number; size: number },
-  ): Shortage | null {
+  #shortageAt(node: number, wanted: Wanted): Shortage | null {
     if (!this.#nodes.table.hasRoom) return 'limit';
     const isNew = this.#nodes.held(node) === 0;
     const growth = wanted.size - this.#sizeAt(node);
+    if (growth > 0 && this.#fullTenant(wanted, isNew, growth)) return 'limit';
     const shortage = this.accounts.shortage(wanted.account, isNew, growth);
     if (shortage !== 'memory' || !isNew || wanted.topic === null) return shortage;
     if (this.accounts.mayReturn(wanted.topic, wanted.account, wanted.size)) return null;
     // Devices may share their login with the publisher of a large subtree.
     const isApart = this.#nodes.hasFewSiblings(encoder.encode(wanted.topic));
     return isApart && this.accounts.mayBorrow(growth, 'small level') ? null : shortage;
+  }
+
+  #fullTenant(wanted: Wanted, isNew: boolean, growth: number): TenantAccount | undefined {
+    if (this.#tenantOf === null || wanted.account === uncounted || wanted.topic === null)
+      return undefined;
+    const tenant = this.#tenantOf(wanted.topic, wanted instanceof Message ? wanted : undefined);
+    const hasRoom =
+      tenant?.hasRoom('retainedBytes', growth) && (!isNew || tenant.hasRoom('retainedMessages', 1));
+    return hasRoom ? undefined : tenant;
+  }
+
+  #countForTenant(message: Message | undefined, change: 1 | -1): void {
+    const tenant = message && this.#tenantOf!(message.topic, message);
+    if (!tenant) return;
+    tenant.retainedMessages += change;
+    tenant.retainedBytes += change * message.size;
   }
 
   #nodeOf({ bytes, topicStart, topicEnd }: Message): number {
@@ -307,7 +351,7 @@ export class Retained {
     return held === small ? this.#records.size(node) : this.#large.get(node)!.size;
   }
 
-  /** Subtracts a node's message from the metrics, its account and the memory budget. */
+  /** Subtracts a node's message from the metrics, its accounts and the memory budget. */
   #discount(node: number): void {
     const size = this.#sizeAt(node);
     const isSmall = this.#nodes.held(node) === small;
@@ -315,6 +359,7 @@ export class Retained {
     this.#metrics.retainedMessages -= 1;
     this.#metrics.retainedBytes -= size;
     this.accounts.add(account, -1, -size);
+    if (this.#tenantOf !== null) this.#countForTenant(this.#messageAt(node, this.#single), -1);
     if (!isSmall) this.#memory.countPayload(this.#large.get(node)!.payloadSize, -1);
   }
 

@@ -23,6 +23,11 @@ export function hasVariables(mountPoint: string): boolean {
   return mountPoint.includes('${');
 }
 
+/** A listener's mount point with `+` in place of each variable. */
+export function withWildcards(mountPoint: string): string {
+  return mountPoint.replace(variable, '+');
+}
+
 /** The mount point with a client's values; null if a value is missing or is not one plain level. */
 export function filledMountPoint(
   mountPoint: string,

@@ -4,6 +4,7 @@ import type { QoS } from '@godwit/protocol';
 import { MemoryBudget } from '../load/memory-budget.ts';
 import type { Message } from '../message/message.ts';
 import type { Metrics } from '../metrics/metrics.ts';
+import type { Tenant } from '../tenants/tenant.ts';
 
 export class Delivery {
   /** A lasting copy of the message. */
@@ -79,6 +80,8 @@ export class DeliveryQueue {
   bytes: number;
   /** The number of deliveries that were ever pushed. */
   added: number;
+  /** Set if the bytes also count for a tenant. Other queues spend no memory on it. */
+  declare tenant: Tenant | undefined;
   readonly #total: QueueTotal;
   #ring: (Delivery | undefined)[];
   #head: number;
@@ -102,7 +105,7 @@ export class DeliveryQueue {
     this.#ring[(this.#head + this.#length) & (this.#ring.length - 1)] = delivery;
     this.#length += 1;
     this.added += 1;
-    this.bytes += delivery.message.size;
+    this.#count(delivery.message.size);
     this.#total.add(delivery.message);
   }
 
@@ -126,7 +129,7 @@ export class DeliveryQueue {
     this.#ring[this.#head] = undefined;
     this.#head = (this.#head + 1) & (this.#ring.length - 1);
     this.#length -= 1;
-    this.bytes -= delivery.message.size;
+    this.#count(-delivery.message.size);
     this.#total.remove(delivery.message);
     if (this.#length === 0 && this.#ring.length > 64) this.#ring = [];
     if (this.#ring.length === 0) this.#head = 0;
@@ -144,6 +147,11 @@ export class DeliveryQueue {
     this.#ring = [];
     this.#head = 0;
     this.#length = 0;
+  }
+
+  #count(bytes: number): void {
+    this.bytes += bytes;
+    if (this.tenant !== undefined) this.tenant.queuedBytes += bytes;
   }
 
   #grow(): void {

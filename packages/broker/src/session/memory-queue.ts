@@ -8,6 +8,7 @@ import { OutboundState } from '@godwit/protocol/internal';
 import { deliveryBytes, messageBytes, smallBytes } from '../load/memory-budget.ts';
 import type { Message } from '../message/message.ts';
 import { publishHeader } from '../message/publish-header.ts';
+import type { Tenant } from '../tenants/tenant.ts';
 import { Delivery, DeliveryQueue } from './delivery.ts';
 import { makeRoom, reportFullQueue } from './full-queue.ts';
 import { OfferOutcome } from './outcome.ts';
@@ -55,6 +56,10 @@ export class MemoryQueue implements SessionQueue {
     return this.bytes + this.inflightBytes + kept * (messageBytes + deliveryBytes);
   }
 
+  chargeTo(tenant: Tenant | undefined): void {
+    if (this.#waiting !== null) this.#waiting.tenant = tenant;
+  }
+
   isCrowdedOut(size: number): boolean {
     const fits = this.length < this.messagesMax && this.bytes + size <= this.bytesMax;
     const isShort = this.memoryBytes <= shortQueueBytes(this.#session.context);
@@ -63,11 +68,11 @@ export class MemoryQueue implements SessionQueue {
 
   hasRoomFor(size: number): boolean {
     const { length, bytes } = this;
-    const { queued, large } = this.#session.context;
+    const { large } = this.#session.context;
     const fits = length < this.messagesMax && bytes + size <= this.bytesMax;
     if (this.#session.takesMore && large.hasRoomFor(size))
       return this.#session.expirySeconds === 0 || this.#hasMemory(size);
-    return fits && queued.hasRoomFor(size) && this.#hasMemory(size);
+    return fits && this.#isWithinTotals(size) && this.#hasMemory(size);
   }
 
   take(
@@ -84,7 +89,7 @@ export class MemoryQueue implements SessionQueue {
     const isKept = !isSentNow || (qos > 0 && this.#mustKeep(qos, groupFilter));
     const hasRoom =
       !isKept ||
-      ((isSentNow || context.queued.hasRoomFor(message.size)) && this.#hasMemory(message.size));
+      ((isSentNow || this.#isWithinTotals(message.size)) && this.#hasMemory(message.size));
     // At a total limit, dropping this session's older messages might not free any memory.
     if (!hasRoom && !context.queueGate.hasAdmitted(session)) {
       reportFullQueue(session);
@@ -101,6 +106,7 @@ export class MemoryQueue implements SessionQueue {
     }
     if (!makeRoom(session, message.size)) return OfferOutcome.queueFull;
     this.#waiting ??= new DeliveryQueue(context.queued);
+    if (session.tenant !== undefined) this.chargeTo(session.tenant);
     this.#waiting.push(new Delivery(message, qos, retain, identifiers, groupFilter));
     if (message.expiresAtMs !== 0) session.expectExpiry(message.expiresAtMs);
     if (isNext) context.large.wait(session, message.size);
@@ -230,6 +236,12 @@ export class MemoryQueue implements SessionQueue {
     this.inflightBytes += delivery.message.size;
     this.#session.context.memory.hold(delivery.message);
     return delivery;
+  }
+
+  /** Whether the limits on all queues of the broker, and of the session's tenant, have room. */
+  #isWithinTotals(size: number): boolean {
+    const { context, tenant } = this.#session;
+    return context.queued.hasRoomFor(size) && (tenant?.hasRoom('queuedBytes', size) ?? true);
   }
 
   /** Whether the queue's part of the memory budget has room. A refusal is counted. */

@@ -4,6 +4,7 @@ import type { Random } from '@godwit/runtime';
 import type { AttributeTable } from '../attributes/attribute-table.ts';
 import type { RefusalLog } from '../refusals/refusal-log.ts';
 import type { SessionEnd } from '../refusals/session-end.ts';
+import type { TenantTable } from '../tenants/tenant-table.ts';
 import type { QueuedRetained } from './queued-retained.ts';
 import type { FeedContext, FeedStorage } from './retained-feed.ts';
 import type { FeedSource } from './session-feeds.ts';
@@ -29,6 +30,7 @@ export interface SessionContext<Session> extends QueueContext, FeedContext, Will
   readonly refusals: RefusalLog;
   readonly random: Random;
   readonly attributes: AttributeTable<Session>;
+  readonly tenants: TenantTable;
   readonly queueQos0: boolean;
   readonly sessions: {
     readonly queuedWills: QueuedWills;

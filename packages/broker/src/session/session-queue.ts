@@ -20,6 +20,7 @@ import type { Router } from '../routing/router.ts';
 import type { OwnLimits } from '../settings/client-limits.ts';
 import type { Limits } from '../settings/limits.ts';
 import type { QueueFullPolicy } from '../settings/queue-full-policy.ts';
+import type { Tenant } from '../tenants/tenant.ts';
 import type { SteadyClock } from '../time/steady-clock.ts';
 import type { TimerWheel } from '../time/timer-wheel.ts';
 import type { Delivery, QueueTotal, StoredDelivery } from './delivery.ts';
@@ -54,6 +55,7 @@ export interface QueueOwner extends SharedReceiver {
   readonly expirySeconds: number;
   readonly takesMore: boolean;
   readonly ownLimits: OwnLimits | null;
+  readonly tenant: Tenant | undefined;
   recordDrop(cause: RefusalCause, topic: string): void;
   dropped(message: Message, outcome: OfferOutcome): void;
   /** Sends the QoS 0 messages that have waited for messages which have now left the queue. */
@@ -89,6 +91,8 @@ export interface SessionQueue {
   /** Current upper bounds on `length` and `bytes`. */
   readonly messagesMax: number;
   readonly bytesMax: number;
+  /** Adds each later change of `bytes` to this tenant's `queuedBytes`. */
+  chargeTo(tenant: Tenant | undefined): void;
   /** Whether a message of this size can be sent or queued. */
   hasRoomFor(size: number): boolean;
   /** Whether the queue is short, but other holders have left no memory for a message of this size. */

@@ -58,6 +58,17 @@ export class SessionTable {
     session.owner = owner === session.clientId ? session.clientId : owner;
   }
 
+  /** Counts a session and its queue for the tenant of a mount point, or with '' for no tenant. */
+  mount(session: Session, mountPoint: string): void {
+    const { tenant: old, queue } = session;
+    const tenant = session.context.tenants.of(mountPoint);
+    if (tenant === old) return;
+    old?.countSession(-1, queue.bytes);
+    tenant?.countSession(1, queue.bytes);
+    session.tenant = tenant;
+    queue.chargeTo(tenant);
+  }
+
   /** Creates a session. The client identifier must be unused. */
   create(clientId: string, expirySeconds: number): Session {
     const context = this.#context();
@@ -140,6 +151,7 @@ export class SessionTable {
     const { context } = session;
     if (!this.#sessions.delete(session.clientId)) return;
     this.#count(session.owner, -1);
+    this.mount(session, '');
     context.wheel.clear(session);
     context.attributes.set(session, undefined);
     for (const subscription of session.subscriptions.values()) {

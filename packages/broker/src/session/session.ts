@@ -15,6 +15,7 @@ import type { RetainedWalk } from '../routing/other-homes.ts';
 import type { DeliveryTerms, SharedReceiver } from '../routing/receiver.ts';
 import { Subscription, type SubscriptionOptions } from '../routing/subscription.ts';
 import type { OwnLimits } from '../settings/client-limits.ts';
+import type { Tenant } from '../tenants/tenant.ts';
 import { Deadline } from '../time/timer-wheel.ts';
 import type { Delivery, StoredDelivery } from './delivery.ts';
 import type { Departure } from './departure.ts';
@@ -68,6 +69,8 @@ export class Session extends Deadline implements SharedReceiver, QueueOwner {
   will: PendingWill | null;
   /** Null unless a rule sets limits for this client. */
   ownLimits: OwnLimits | null;
+  /** Set if the last connection had a mount point. Other sessions spend no memory on it. */
+  declare tenant: Tenant | undefined;
   /** The receive filter from `authorizeReceive`; null allows every topic. */
   receives: ((topic: string) => boolean) | null;
   /** Null until the session subscribes to a stream or a work queue. */
@@ -455,8 +458,10 @@ export class Session extends Deadline implements SharedReceiver, QueueOwner {
     const { limits } = this.context;
     const { durable } = this;
     this.forgetWithdrawn();
-    const ours = durable === null ? limits.inflightMax : storedInflightMax;
-    this.inflightMax = Math.min(receiveMaximum, limits.inflightMax, ours);
+    const { inflightMax } = limits;
+    const ownMax = this.ownLimits?.limits.inflightMax ?? inflightMax;
+    const ours = durable === null ? inflightMax : storedInflightMax;
+    this.inflightMax = Math.min(receiveMaximum, inflightMax, ownMax, ours);
     if (this.outlet !== null) this.feeds?.detach();
     this.outlet = outlet;
     this.#isCatchingUp = this.context.queueQos0;

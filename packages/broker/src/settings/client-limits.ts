@@ -1,5 +1,5 @@
-/** Limits for single clients, users and groups. They override the limits of the broker. */
-import { type Limits, resolveLimits } from './limits.ts';
+/** Limits for single clients, users, groups and tenants. They override the limits of the broker. */
+import { checkLimit, type Limits, limitRanges } from './limits.ts';
 
 export const clientLimitNames = [
   'publishMessagesPerSecond',
@@ -7,14 +7,36 @@ export const clientLimitNames = [
   'payloadBytesMax',
   'queueMessagesMax',
   'queueBytesMax',
+  'inflightMax',
+  'connectionsMax',
+  'connectsPerSecond',
+  'sessionsMax',
+  'retainedMessagesMax',
+  'retainedBytesMax',
+  'totalQueueBytesMax',
 ] as const;
+type ClientLimitName = (typeof clientLimitNames)[number];
+
+/** The limits that only a rule for a mount point can have. They bound the sum of its clients. */
+export const tenantOnlyLimitNames: readonly ClientLimitName[] = clientLimitNames.slice(
+  clientLimitNames.indexOf('connectionsMax'),
+);
+
+/** Allowed range of each limit in a rule: [min, max]. A tenant with 0 connections is locked out. */
+export const clientLimitRanges: Pick<typeof limitRanges, ClientLimitName> = {
+  ...limitRanges,
+  connectionsMax: [0, limitRanges.connectionsMax[1]],
+};
 
 /** From the weakest to the strongest. */
-export const clientLimitKinds = ['group', 'username', 'clientId'] as const;
+export const clientLimitKinds = ['mountPoint', 'group', 'username', 'clientId'] as const;
 
-export type ClientLimits = Partial<Pick<Limits, (typeof clientLimitNames)[number]>>;
+export type ClientLimits = Partial<Pick<Limits, ClientLimitName>>;
 
-/** Limits for each client that has this group, verified user name or identifier. */
+/**
+ * Limits for each client that has this group, verified user name or identifier. The clients of a
+ * mount point share its rates and totals. In a mount point, the level `+` stands for each tenant.
+ */
 export interface ClientLimitRule extends ClientLimits {
   readonly kind: (typeof clientLimitKinds)[number];
   readonly value: string;
@@ -26,11 +48,20 @@ export interface OwnLimits {
   readonly groups: readonly string[];
 }
 
+/** A session, as far as it decides which rules apply. */
+interface LimitedSession {
+  readonly clientId: string;
+  readonly owner: string | null;
+  readonly tenant?: { readonly limits: ClientLimits | null } | undefined;
+}
+
 export const clientLimitRulesMax = 10_000;
 
 export class ClientLimitTable {
   rules: readonly ClientLimitRule[] = [];
   #byName = new Map<string, ClientLimits>();
+  /** The mount points of the rules that have a level `+`. */
+  #wildcards: readonly string[] = [];
 
   /** @throws RangeError for an invalid rule; nothing changes then */
   replace(rules: readonly ClientLimitRule[]): void {
@@ -38,38 +69,93 @@ export class ClientLimitTable {
       throw new RangeError(`clientLimits: expected at most ${clientLimitRulesMax} rules`);
     }
     const byName = new Map<string, ClientLimits>();
-    for (const { kind, value, ...given } of rules) {
+    for (const rule of rules) {
+      const { kind, value, ...given } = rule;
       const entries = Object.entries(given).filter(([, limit]) => limit !== undefined);
       expectOneOf(kind, clientLimitKinds);
-      for (const [name] of entries) expectOneOf(name, clientLimitNames);
-      const limits = Object.fromEntries(entries);
-      resolveLimits(limits);
+      for (const [name, limit] of entries) {
+        expectOneOf(name, clientLimitNames);
+        checkLimit(name, limit, clientLimitRanges[name as ClientLimitName]);
+      }
+      const fault = clientLimitFault(rule);
+      if (fault !== null) throw new RangeError(`clientLimits: ${fault.field} ${fault.message}`);
       const key = `${kind} ${value}`;
-      byName.set(key, { ...byName.get(key), ...limits });
+      byName.set(key, { ...byName.get(key), ...Object.fromEntries(entries) });
     }
     this.rules = rules.map(rule => ({ ...rule }));
     this.#byName = byName;
+    this.#wildcards = rules.flatMap(({ kind, value }) =>
+      kind === 'mountPoint' && value.includes('+') ? value : [],
+    );
   }
 
   /** The limits of a connected client. Its groups are the array `identity.groups`. */
-  ofClient(
-    client: { clientId: string; identity?: object | undefined },
-    owner: string | null,
-  ): OwnLimits | null {
+  ofClient(session: LimitedSession, identity: object | undefined): OwnLimits | null {
     if (this.rules.length === 0) return null;
-    const { groups } = (client.identity ?? {}) as { groups?: unknown };
-    return this.of(client.clientId, owner, Array.isArray(groups) ? groups : []);
+    const { groups } = (identity ?? {}) as { groups?: unknown };
+    return this.of(session, Array.isArray(groups) ? groups : []);
   }
 
   /** @returns null if no rule matches */
-  of(clientId: string, owner: string | null, groups: readonly string[]): OwnLimits | null {
+  of({ clientId, owner, tenant }: LimitedSession, groups: readonly string[]): OwnLimits | null {
     if (this.rules.length === 0) return null;
     const keys = groups.map(group => `group ${group}`);
     if (owner !== null) keys.push(`username ${owner}`);
     keys.push(`clientId ${clientId}`);
     const found = keys.flatMap(key => this.#byName.get(key) ?? []);
+    const inherited = Object.entries(tenant?.limits ?? {}).filter(([name]) => !isShared(name));
+    if (inherited.length > 0) found.unshift(Object.fromEntries(inherited));
     return found.length === 0 ? null : { limits: Object.assign({}, ...found), groups };
   }
+
+  /** The limits of a tenant, whose own rule overrides those with a `+`; null if no rule matches. */
+  ofMountPoint(mountPoint: string): ClientLimits | null {
+    const values = [
+      ...this.#wildcards.filter(one => mayBeSameMountPoint(one, mountPoint)),
+      mountPoint,
+    ];
+    const found = values.flatMap(value => this.#byName.get(`mountPoint ${value}`) ?? []);
+    return found.length <= 1 ? (found[0] ?? null) : Object.assign({}, ...found);
+  }
+}
+
+/**
+ * Says what is wrong with a rule, apart from its ranges; null if nothing is.
+ * @param mountPoints those of all listeners, with `+` for each variable, if the rule must match one
+ */
+export function clientLimitFault(
+  rule: ClientLimitRule,
+  mountPoints?: readonly string[],
+): { field: string; message: string } | null {
+  const { kind, value } = rule;
+  if (kind !== 'mountPoint') {
+    const field = tenantOnlyLimitNames.find(name => rule[name] !== undefined);
+    return field
+      ? { field, message: `is only for the kind "mountPoint", not for "${kind}"` }
+      : null;
+  }
+  const expected = (text: string) => ({
+    field: 'value',
+    message: `is ${JSON.stringify(value)}; expected ${text}`,
+  });
+  if (/#|\$\{|[^/]\+|\+(?!\/)/.test(value))
+    return expected('a mount point such as "tenants/acme/", or "tenants/+/" for each tenant');
+  if (mountPoints?.some(one => mayBeSameMountPoint(one, value)) ?? true) return null;
+  return expected(`the mount point of a listener: ${mountPoints!.join(', ') || 'none has one'}`);
+}
+
+/** Whether two mount points are equal, if a level `+` in either stands for any level. */
+function mayBeSameMountPoint(one: string, other: string): boolean {
+  const [levels, others] = [one.split('/'), other.split('/')];
+  return (
+    levels.length === others.length &&
+    levels.every((level, at) => level === others[at] || level === '+' || others[at] === '+')
+  );
+}
+
+/** Whether a mount point's limit bounds the sum of its clients, rather than each of them. */
+function isShared(name: string): boolean {
+  return name.endsWith('PerSecond') || tenantOnlyLimitNames.includes(name as ClientLimitName);
 }
 
 function expectOneOf(name: string, names: readonly string[]): void {

@@ -223,6 +223,11 @@ export interface Limits {
    * the oldest is evicted and may move to another member.
    */
   sharedPublishersMax: number;
+  /**
+   * Tenants (mount points) that get their own label in the metrics. Further tenants are summed
+   * under the label `+`.
+   */
+  tenantLabelsMax: number;
   /** Topics whose subscribers are cached. */
   routeCacheEntries: number;
   /** Approximate bytes of the route cache. Routes that were not used recently are evicted first. */
@@ -295,6 +300,7 @@ const rows: Readonly<Record<keyof Limits, LimitRow>> = {
   retainedMessagesMax: [1_000_000, 'retainedRefused', 'divided'],
   retainedBytesMax: [1024 * mib, 'retainedRefused', 'divided'],
   sharedPublishersMax: [65_536, null, 'fixed'],
+  tenantLabelsMax: [1000, null, 'fixed'],
   routeCacheEntries: [65_536, null, 'fixed'],
   routeCacheBytesMax: [64 * mib, null, 'fixed', 'divided'],
   closeGraceMs: [5_000, null],
@@ -355,6 +361,7 @@ export const limitRanges: { readonly [key in keyof Limits]: readonly [number, nu
   retainedMessagesMax: [0, 1_000_000_000],
   retainedBytesMax: [0, Number.MAX_SAFE_INTEGER],
   sharedPublishersMax: [1, 16_777_216],
+  tenantLabelsMax: [0, 20_000],
   routeCacheEntries: [16, 16_777_216],
   routeCacheBytesMax: [0, Number.MAX_SAFE_INTEGER],
   closeGraceMs: [0, 3_600_000],
@@ -391,11 +398,7 @@ export function resolveLimits(given: Partial<Limits>): Limits {
     if (value === undefined) continue;
     const range = limitRanges[name as keyof Limits];
     if (range === undefined) throw new RangeError(`limits.${name}: there is no such limit`);
-    if (!Number.isInteger(value) || value < range[0] || value > range[1]) {
-      throw new RangeError(
-        `limits.${name}: is ${value}, expected an integer from ${range[0]} to ${range[1]}`,
-      );
-    }
+    checkLimit(name, value, range);
     (limits as unknown as Record<string, number>)[name] = value;
   }
   if (limits.memoryBudgetBytes > 0 && limits.memoryBudgetBytes < memoryBudgetBytesMin) {
@@ -404,6 +407,16 @@ export function resolveLimits(given: Partial<Limits>): Limits {
     );
   }
   return limits;
+}
+
+/** @throws RangeError unless the value is an integer within the range */
+export function checkLimit(
+  name: string,
+  value: number,
+  [min, max]: readonly [number, number],
+): void {
+  if (Number.isInteger(value) && value >= min && value <= max) return;
+  throw new RangeError(`limits.${name}: is ${value}, expected an integer from ${min} to ${max}`);
 }
 
 /** Whether a topic is within `topicBytesMax` and `topicLevelsMax`. */

@@ -2,9 +2,12 @@
  * One stream on the home that keeps it. Its reader has the messages, and only retention releases
  * them. Their times fall only where the calendar has jumped, so a time is found by binary search.
  */
+
+import type { Message } from '../message/message.ts';
 import type { QueueReader, ReaderOwner } from '../reader/queue-reader.ts';
 import { jumpMinMs, type SteadyClock } from '../time/steady-clock.ts';
 import { OldestTime } from './oldest-time.ts';
+import { SourceSamples } from './source-samples.ts';
 import type { Located, StreamPage, StreamPosition } from './store-port.ts';
 import type { StreamOptions } from './stream-options.ts';
 import type { StreamInfo } from './stream-types.ts';
@@ -14,6 +17,8 @@ import { Wakeup } from './wakeup.ts';
 /** Upper bounds on a page. Each connected subscriber holds one page. */
 const pageMessagesMax = 1024;
 const pageBytesMax = 128 * 1024;
+/** How long an early deletion is reported. */
+const earlyDeletionMs = 3_600_000;
 
 /** The creation time in the name of a reader's session, which no later namesake shares. */
 export function idOf({ clientId }: QueueReader): number {
@@ -32,6 +37,11 @@ export class KeptStream implements ReaderOwner {
   readonly #id: number;
   readonly #oldest: OldestTime;
   #newestMs = 0;
+  readonly #sources = new SourceSamples();
+  /** `bytesMax` has deleted a message since the last {@link retain}. */
+  #hasOverflowed = false;
+  /** The last deletion at `bytesMax`: its steady time, the age of the oldest message left, and the bound. */
+  #overflow: { atMs: number; keptSeconds: number; bytesMax: number } | null = null;
 
   constructor(name: string, reader: QueueReader, clock: SteadyClock) {
     this.#clock = clock;
@@ -63,6 +73,15 @@ export class KeptStream implements ReaderOwner {
     if (timeMs > this.#newestMs || hasJumped) this.#newestMs = timeMs;
     this.arrivals.wake();
     return this.#newestMs;
+  }
+
+  offered(message: Message): void {
+    if (this.options?.keepSeconds !== undefined)
+      this.#sources.add(message, this.reader.bounds.bytesMax);
+  }
+
+  overflowed(): void {
+    this.#hasOverflowed = true;
   }
 
   /** Turns a position into an exact one of this stream; by default the one after the newest message. */
@@ -162,11 +181,20 @@ export class KeptStream implements ReaderOwner {
 
   /** Deletes the messages that are older than `keepSeconds`. @param nowMs in steady time */
   async retain(nowMs: number): Promise<void> {
+    const hasOverflowed = this.#hasOverflowed;
+    this.#hasOverflowed = false;
     await this.#oldest.refresh();
     const keepSeconds = this.options?.keepSeconds;
     const { timeMs: oldestMs } = this.#oldest;
     if (keepSeconds === undefined || oldestMs === null) return;
     const { doneUpTo, lastNumber, leads } = this.reader;
+    if (hasOverflowed) {
+      const keptSeconds = Math.max(
+        0,
+        Math.round((nowMs - oldestMs - leads.of(doneUpTo + 1)) / 1000),
+      );
+      this.#overflow = { atMs: nowMs, keptSeconds, bytesMax: this.reader.bounds.bytesMax };
+    }
     const isOld = (timeMs: number, offset: number): boolean =>
       timeMs + leads.of(offset) < nowMs - keepSeconds * 1000;
     if (!isOld(oldestMs, doneUpTo + 1)) return;
@@ -175,7 +203,7 @@ export class KeptStream implements ReaderOwner {
   }
 
   /** @param slowest the offset that the slowest of the `readers` has passed */
-  info(readers: number, slowest: number): StreamInfo {
+  info(readers: number, slowest: number, mountPointOf: (topic: string) => string): StreamInfo {
     const { options, name } = this;
     const { waitingBytes: bytes, doneUpTo, dropped } = this.reader.stats;
     const lastNumber = this.reader.lastDelayedNumber;
@@ -194,7 +222,24 @@ export class KeptStream implements ReaderOwner {
       readers,
       lagMessages: Math.max(0, lastNumber - Math.max(slowest, doneUpTo)),
       dropped,
+      ...(this.#deletesEarly && {
+        deletesEarly: {
+          keptSeconds: this.#overflow!.keptSeconds,
+          source: this.#sources.largest(mountPointOf),
+        },
+      }),
     };
+  }
+
+  /** Whether the last overflow was recent and too early, and no new setting has mended that since. */
+  get #deletesEarly(): boolean {
+    if (this.#overflow === null) return false;
+    const { atMs, keptSeconds, bytesMax } = this.#overflow;
+    return (
+      this.#clock.steadyMs() < atMs + earlyDeletionMs &&
+      keptSeconds < (this.options?.keepSeconds ?? 0) &&
+      this.reader.bounds.bytesMax <= bytesMax
+    );
   }
 
   async #page({

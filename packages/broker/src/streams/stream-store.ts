@@ -95,12 +95,12 @@ export class StreamStore {
     };
   }
 
-  listStreams(): StreamInfo[] {
+  listStreams(mountPointOf: (topic: string) => string): StreamInfo[] {
     const rows = [...this.#reports.values()].flatMap(({ report }) => report);
     return Array.from(this.streams.values(), stream => {
       const own = rows.filter(([name]) => name === stream.name);
       const readers = own.reduce((sum, [, count]) => sum + count, 0);
-      return stream.info(readers, Math.min(...own.map(([, , after]) => after)));
+      return stream.info(readers, Math.min(...own.map(([, , after]) => after)), mountPointOf);
     });
   }
 

@@ -36,6 +36,24 @@ export interface StreamInfo {
   readonly lagMessages: number;
   /** Messages deleted at `bytesMax`, or missed with QoS 0 while the disk was behind or full. */
   readonly dropped: number;
+  /** Present for an hour after `bytesMax` has deleted a message that was younger than `keepSeconds`. */
+  readonly deletesEarly?: {
+    /** How far back the stream reached just after that deletion. */
+    readonly keptSeconds: number;
+    /** Who has sent the most bytes; null if too few have arrived since the broker started. */
+    readonly source: StreamSource | null;
+  };
+}
+
+/** The largest source of a stream's bytes: a tenant, or else a client, or else a topic. */
+export interface StreamSource {
+  readonly mountPoint: string | null;
+  /** For a tenant, its busiest client. Null if the stream's home does not know the publisher. */
+  readonly clientId: string | null;
+  /** The source's busiest topic. */
+  readonly topic: string;
+  /** The source's estimated part of the bytes. */
+  readonly percent: number;
 }
 
 /** A part of a stream. Both ends are included, and are written like a subscription's start. */

@@ -9,6 +9,7 @@ import { settingsFormat } from '../format/session-record.ts';
 import type { MeshHome } from '../mesh/mesh-home.ts';
 import type { ReaderTable } from '../reader/reader-table.ts';
 import { feedPrefixes } from '../routing/reserved-topic.ts';
+import type { TenantTable } from '../tenants/tenant-table.ts';
 import { Feeds, type FeedsContext } from './feeds.ts';
 import { history, replay } from './history.ts';
 import type { KeptStream } from './kept-stream.ts';
@@ -18,12 +19,16 @@ import { type StreamDefinitions, streamFaults } from './stream-options.ts';
 import { StreamStore } from './stream-store.ts';
 import type { Queues, Streams } from './stream-types.ts';
 
+interface StreamsContext extends FeedsContext {
+  readonly tenants: TenantTable;
+}
+
 export class StreamsHome {
   readonly streams: Streams;
   readonly queues: Queues;
   /** Null without a storage engine. */
   readonly feeds: Feeds | null;
-  readonly #context: FeedsContext;
+  readonly #context: StreamsContext;
   readonly #mesh: MeshHome | undefined;
   /** Stays empty on all homes but one. */
   readonly #streamStore: StreamStore;
@@ -40,7 +45,7 @@ export class StreamsHome {
    * @throws RangeError for a bad definition
    */
   constructor(
-    context: FeedsContext,
+    context: StreamsContext,
     readers: ReaderTable,
     mesh: MeshHome | undefined,
     options: StreamDefinitions & { readonly streamsHome?: string | undefined },
@@ -165,7 +170,7 @@ export class StreamsHome {
     };
     return {
       configure: definitions => this.#configure(definitions),
-      list: () => streamStore.listStreams(),
+      list: () => streamStore.listStreams(topic => this.#context.tenants.mountPointOf(topic)),
       history: async (name, query = {}) => history(await flushed(name), clock, query),
       series: async (name, query) => series(await flushed(name), clock, query),
       replay: async (name, reader, range) =>

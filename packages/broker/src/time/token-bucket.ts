@@ -3,8 +3,8 @@
  * are. The debt is repaid first, so the average rate holds for requests of any size.
  */
 export class TokenBucket {
-  readonly #perMs: number;
-  readonly #capacity: number;
+  #perMs: number;
+  #capacity: number;
   #tokens: number;
   #filledMs: number;
 
@@ -35,6 +35,13 @@ export class TokenBucket {
     this.#filledMs = nowMs;
   }
 
+  /** Changes the rate and the capacity. A debt stays. */
+  setRate(perSecond: number, burstMs: number, nowMs: number): void {
+    this.fill(nowMs);
+    this.#perMs = perSecond / 1000;
+    this.#capacity = Math.max(1, this.#perMs * burstMs);
+  }
+
   take(amount: number): void {
     this.#tokens -= amount;
   }
@@ -43,7 +50,7 @@ export class TokenBucket {
   tryTake(nowMs: number): boolean {
     this.fill(nowMs);
     if (this.isEmpty) return false;
-    this.#tokens -= 1;
+    this.take(1);
     return true;
   }
 }

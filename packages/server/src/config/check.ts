@@ -1,6 +1,11 @@
 /** Validates the configuration against its schema, and reports where each error is. */
 
-import { streamFaults, topicRuleFaults } from '@godwit/broker/internal';
+import {
+  clientLimitFault,
+  streamFaults,
+  topicRuleFaults,
+  withWildcards,
+} from '@godwit/broker/internal';
 import { nearest } from '@godwit/runtime';
 import type { z } from 'zod';
 import { adminFaults } from './checks/admin-rules.ts';
@@ -47,6 +52,7 @@ export async function checkConfig(layers: Layers, skipsListeners = false): Promi
     for (const [key, message] of storageFaults(data)) {
       faults.push({ place: layers.placeOf(key.split('.')), message: `${key} ${message}` });
     }
+    faults.push(...clientLimitIssues(data, layers));
     faults.push(...adminIssues(data, layers));
     faults.push(...(await schemaIssues(data, layers)));
     if (data.flows !== undefined || data.remotes !== undefined) {
@@ -122,6 +128,19 @@ function banIssues({ bans, limits }: Config, layers: Layers): ConfigIssue[] {
     const found = `${path.join('.')} is ${shown(value)}`;
     const message = `${found}; expected an address or a network as 10.0.0.0/8`;
     return [{ place: layers.placeOf(path), message }];
+  });
+}
+
+function clientLimitIssues(
+  { clientLimits = [], listeners }: Config,
+  layers: Layers,
+): ConfigIssue[] {
+  const mountPoints = [
+    ...new Set(listeners.flatMap(one => one.mountPoint ?? []).map(withWildcards)),
+  ];
+  return clientLimits.flatMap((rule, at) => {
+    const fault = clientLimitFault(rule, mountPoints);
+    return fault === null ? [] : layers.issueAt(['clientLimits', `${at}`, fault.field], fault);
   });
 }
 

@@ -123,7 +123,7 @@ export const sections: Keys<Config> = {
   },
   clientLimits: {
     type: list(table(clientLimitKeys), 0, clientLimitRulesMax),
-    help: 'Limits for single clients, users and groups. Each matching client gets the full amount.',
+    help: 'Limits for single clients, users, groups and tenants. Each matching client gets the full amount, but the clients of a mount point share its rates and totals.',
   },
   topics: {
     type: table(topicKeys),

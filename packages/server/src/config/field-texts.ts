@@ -105,6 +105,8 @@ export const fieldTexts: Readonly<Record<string, string>> = {
     'Bytes of retained messages, enforced like `retainedMessagesMax`. Under both limits, one user (or one address, for anonymous clients) may use at most nine times the free space, which is 90 % if it is alone.',
   sharedPublishersMax:
     "Publishers that a shared subscription remembers with the strategy 'sticky-client'. At the limit the oldest is evicted and may move to another member.",
+  tenantLabelsMax:
+    'Tenants (mount points) that get their own label in the metrics. Further tenants are summed under the label `+`.',
   routeCacheEntries: 'Topics whose subscribers are cached.',
   routeCacheBytesMax:
     'Approximate bytes of the route cache. Routes that were not used recently are evicted first.',

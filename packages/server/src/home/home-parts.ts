@@ -37,7 +37,18 @@ export interface Home extends Pick<OpenedHome, 'clock' | 'host' | 'role' | 'stor
 }
 
 export function homeParts(home: Home): readonly Part[] {
-  const everyHome = [limits, rules, schemas, streams, clientLimits, log, bans, files, listeners];
+  const everyHome = [
+    limits,
+    tenants,
+    rules,
+    schemas,
+    streams,
+    clientLimits,
+    log,
+    bans,
+    files,
+    listeners,
+  ];
   const firstHome = home.role.isFirst ? [sysTopics, dataDirectory] : [];
   const serving = home.role.isOffline ? [] : [flows];
   return [...everyHome, events, ...firstHome, ...serving].map(part => part(home));
@@ -64,6 +75,11 @@ function limits({ broker, role, live }: Home): Part {
       broker.setLimits(ownLimits(role, withoutQueueDefaults(live.config.limits, live.places)));
     },
   };
+}
+
+/** A home keeps retained messages of tenants whose clients it has never served. */
+function tenants({ broker }: Home): Part {
+  return { apply: ({ after }) => broker.tenants.addListeners(after.listeners) };
 }
 
 function rules({ access, live }: Home): Part {

@@ -14,5 +14,6 @@ export function entranceOptions(listener: ListenerConfig): EntranceOptions {
     requiredClientIdPrefix: listener.requiredClientIdPrefix,
     usernameAsClientId: listener.usernameAsClientId,
     mountPoint: listener.mountPoint,
+    mountResponseTopics: listener.mountResponseTopics,
   };
 }

@@ -6,7 +6,7 @@ import type { FieldIssue, SettingDocument } from '@godwit/admin';
 import { schemasMax } from '@godwit/admin/schema-keys';
 import { type AclRule, AclRuleError, aclRule } from '@godwit/auth';
 import type { ClientLimitRule } from '@godwit/broker';
-import { clientLimitRulesMax, streamFaults } from '@godwit/broker/internal';
+import { clientLimitFault, clientLimitRulesMax, streamFaults } from '@godwit/broker/internal';
 import type { FlowSettings } from '@godwit/flows';
 import { flowsMax } from '@godwit/flows/keys';
 import { checkTable } from '../config/check.ts';
@@ -80,6 +80,8 @@ const clientLimits: SettingKind<ClientLimitRule> = {
   nameOf: ({ kind, value }) => `${kind}:${value}`,
   parse(name, document) {
     const rule = parseTable<ClientLimitRule>('clientLimits', document);
+    const fault = clientLimitFault(rule);
+    if (fault !== null) throw invalid([fault]);
     const expected = clientLimits.nameOf!(rule);
     if (name === expected) return rule;
     throw invalid([{ field: 'name', message: `expected the name ${expected}` }]);

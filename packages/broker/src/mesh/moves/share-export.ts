@@ -10,6 +10,7 @@ import { writeWill } from '../../format/will-record.ts';
 import { encodeMessage } from '../../message/encode-message.ts';
 import type { SubscriptionOptions } from '../../routing/subscription.ts';
 import type { Session } from '../../session/session.ts';
+import { storedAttributes } from '../../session/stored-attributes.ts';
 import { type ShareMove, shareOf } from '../../shares/share-map.ts';
 import type { Deadline } from '../../time/timer-wheel.ts';
 import { type MeshContext, settled } from '../peers/mesh-context.ts';
@@ -177,7 +178,7 @@ export class ShareExport {
       expirySeconds,
       leftMs: this.#leftMs(session),
       willLeftMs: will === null ? 0 : this.#leftMs(will),
-      attributes: this.#context.attributes.of(session)?.toString() ?? '',
+      attributes: storedAttributes(session),
       subscriptions,
       withdrawn: [...session.withdrawn],
       mark: {

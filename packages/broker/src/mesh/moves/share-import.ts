@@ -1,5 +1,5 @@
 /** Stores the sessions and retained messages of shares that are moving to this home. */
-import { Attributes } from '../../attributes/attributes.ts';
+
 import { Accepted } from '../../durable/acceptor.ts';
 import type { Durability } from '../../durable/durability.ts';
 import { durableOf } from '../../durable/durable-session.ts';
@@ -10,6 +10,7 @@ import type { Message } from '../../message/message.ts';
 import { Subscription } from '../../routing/subscription.ts';
 import { retainedWalk } from '../../session/retained-feed.ts';
 import { neverExpires, type Session } from '../../session/session.ts';
+import { restoreAttributes } from '../../session/stored-attributes.ts';
 import { PendingWill } from '../../session/will.ts';
 import { type ShareMove, shareOf } from '../../shares/share-map.ts';
 import { type MeshContext, settled } from '../peers/mesh-context.ts';
@@ -107,14 +108,14 @@ export class ShareImport {
   }
 
   async #addState(moved: MovedSession, will: Uint8Array): Promise<void> {
-    const { sessions, attributes } = this.#context;
+    const { sessions } = this.#context;
     const { records } = this.#durability;
     const session = this.#session(moved.clientId);
     const durable = durableOf(session)!;
     session.expirySeconds = moved.expirySeconds;
     sessions.give(session, moved.owner);
     sessions.waitForExpiry(session, Math.max(1, moved.leftMs));
-    if (moved.attributes !== '') attributes.set(session, Attributes.parse(moved.attributes));
+    restoreAttributes(sessions, session, moved.attributes);
     durable.restore(moved.mark, moved.lastNumber, []);
     session.restoreRetainedOrder();
     durable.progressed();

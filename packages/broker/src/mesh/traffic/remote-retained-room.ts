@@ -54,15 +54,22 @@ export class RemoteRetainedRoom {
       });
   }
 
-  /** The other home that keeps the topic, if it has announced the message's account as full. */
-  #fullPeer({ topic, account, payloadSize }: Message): Peer | undefined {
-    const peer = this.#table.retainingPeer(topic);
-    return payloadSize > 0 && peer?.fullAccounts.includes(account) ? peer : undefined;
+  /** The other home that keeps the topic, if the message's account there or its tenant is full. */
+  #fullPeer(message: Message): Peer | undefined {
+    const peer = this.#table.retainingPeer(message.topic);
+    if (peer === undefined || message.payloadSize === 0) return undefined;
+    const { retained } = this.#table.context;
+    return peer.fullAccounts.includes(message.account) || retained.fullTenant(message)
+      ? peer
+      : undefined;
   }
 
   /** The other home has the same limits as this one, and the lowest bound is reached first. */
-  #likelyShortage({ size }: Message): Shortage {
-    const { memory, limits } = this.#table.context;
+  #likelyShortage(message: Message): Shortage {
+    const { memory, limits, retained } = this.#table.context;
+    // A will cannot wait for an answer. As for a lack of memory, the topic's home then decides.
+    if (retained.fullTenant(message)) return message.isWill ? 'memory' : 'limit';
+    const { size } = message;
     const allBytes = limits.retainedMessagesMax * (size + retainedItemBytes);
     return memory.poolBytes < Math.min(limits.retainedBytesMax, allBytes) ? 'memory' : 'limit';
   }

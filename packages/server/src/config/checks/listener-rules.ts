@@ -44,6 +44,8 @@ export function listenerFaults(
   const others: ListenerFault[] = [];
   const mountFault = listener.mountPoint !== undefined && mountPointFault(listener.mountPoint);
   if (mountFault) others.push({ key: 'mountPoint', message: mountFault });
+  if (listener.mountResponseTopics && listener.mountPoint === undefined)
+    others.push({ key: 'mountResponseTopics', message: 'has no effect without mountPoint' });
   if (type === 'unix' && path === undefined) {
     others.push({ key: '', message: 'of type "unix" lacks path; expected the file of a socket' });
   }

@@ -71,6 +71,13 @@ export const recommendations: readonly Row[] = [
     since: '0.7',
     reason: 'Added workers then take over a backlog, and more homes carry more.',
   },
+  {
+    key: 'listeners.*.mountResponseTopics',
+    value: true,
+    since: '0.7',
+    reason: 'Requests then cross a mount point, and no response reaches another tenant.',
+    suits: listener => listener?.mountPoint !== undefined,
+  },
 ];
 
 /**

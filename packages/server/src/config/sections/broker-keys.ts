@@ -13,9 +13,11 @@ import {
 import {
   clientLimitKinds,
   clientLimitNames,
+  clientLimitRanges,
   limitRanges,
   presenceRanges,
   stampFields,
+  tenantOnlyLimitNames,
 } from '@godwit/broker/internal';
 import { boolean, integer, type Keys, list, oneOf, table, text } from '@godwit/runtime/config-keys';
 
@@ -35,20 +37,30 @@ export const clientLimitKeys = {
   kind: {
     type: oneOf(clientLimitKinds),
     isRequired: true,
-    help: 'A client identifier overrides a user name, which overrides a group.',
+    help: 'A client identifier overrides a user name, which overrides a group, which overrides a mount point.',
   },
   value: {
     type: text(65_535),
     isRequired: true,
-    help: 'The group, user name or client identifier.',
+    help: 'The mount point, group, user name or client identifier. `tenants/+/` stands for each tenant.',
   },
   ...Object.fromEntries(
     clientLimitNames.map(name => [
       name,
-      { type: limitKeys[name].type, help: `Overrides \`limits.${name}\`.` },
+      { type: integer(...clientLimitRanges[name]), help: clientLimitHelp(name) },
     ]),
   ),
 } as Keys<ClientLimitRule>;
+
+function clientLimitHelp(name: (typeof clientLimitNames)[number]): string {
+  if (tenantOnlyLimitNames.includes(name))
+    return `Only for a mount point: like \`limits.${name}\`, for one tenant.`;
+  if (name === 'inflightMax') return 'Lowers `limits.inflightMax`, from the next connection on.';
+  const shared = name.endsWith('PerSecond')
+    ? ' For a mount point, it bounds the sum of all its clients instead.'
+    : '';
+  return `Overrides \`limits.${name}\`.${shared}`;
+}
 
 export const topicKeys: Keys<TopicRules> = {
   controlCharacters: {

@@ -168,6 +168,12 @@ export const listenerKeys: Keys<GivenListener, ListenerType> = {
       'the prefix; access rules do. A level may name a verified attribute: `tenants/$' +
       '{tenant}/`.',
   },
+  mountResponseTopics: {
+    type: boolean,
+    help:
+      'Adds the mount point to each Response Topic from a client, and removes it from each one to ' +
+      'a client. Default: false.',
+  },
   usernameAsClientId: {
     type: boolean,
     help: 'The user name replaces the client identifier; a client without a name gets 0x87.',

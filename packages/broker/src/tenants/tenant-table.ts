@@ -1,0 +1,110 @@
+/** The tenants of one home by mount point. It also finds the tenant to which a topic belongs. */
+import type { DatelessClock } from '@godwit/runtime';
+import { withWildcards } from '../routing/mount-point.ts';
+import type { ClientLimitTable } from '../settings/client-limits.ts';
+import type { Limits } from '../settings/limits.ts';
+import { Tenant } from './tenant.ts';
+import { summedUsage, type TenantUsage } from './tenant-usage.ts';
+
+interface TableContext {
+  readonly clock: DatelessClock;
+  readonly limits: Limits;
+  readonly clientLimits: ClientLimitTable;
+}
+
+/** Unused tenants keep their counters until the table has this many tenants, or has doubled. */
+const sweepSizeMin = 20_000;
+/** The label of the tenants beyond `limits.tenantLabelsMax`. No mount point has a wildcard. */
+const otherLabel = '+';
+
+export class TenantTable {
+  readonly #context: TableContext;
+  readonly #tenants = new Map<string, Tenant>();
+  /** For each listener's mount point, an expression that matches the start of its topics. */
+  readonly #patterns = new Map<string, RegExp>();
+  readonly #labelled = new Set<Tenant>();
+  /** The counters of the forgotten tenants without a label, so that their sum never falls. */
+  #forgotten: TenantUsage[] = [];
+  #sweepSize = sweepSizeMin;
+
+  constructor(context: TableContext) {
+    this.#context = context;
+  }
+
+  /** The mount points that listeners have had since the start, with their variables. */
+  get patterns(): string[] {
+    return [...this.#patterns.keys()];
+  }
+
+  /** Notes a listener's mount point. @returns whether it is new */
+  addPattern(mountPoint: string): boolean {
+    if (this.#patterns.has(mountPoint)) return false;
+    const escaped = withWildcards(mountPoint).replace(/[$()*.?[\\\]^{|}]/g, '\\$&');
+    this.#patterns.set(mountPoint, new RegExp(escaped.replaceAll('+', '[^/$][^/]*'), 'y'));
+    return true;
+  }
+
+  /** The longest mount point with which a topic begins; '' if there is none. */
+  mountPointOf(topic: string): string {
+    let length = 0;
+    for (const pattern of this.#patterns.values()) {
+      pattern.lastIndex = 0;
+      if (pattern.test(topic)) length = Math.max(length, pattern.lastIndex);
+    }
+    return topic.slice(0, length);
+  }
+
+  get(mountPoint: string): Tenant | undefined {
+    return this.#tenants.get(mountPoint);
+  }
+
+  /** Finds or adds the tenant of a mount point; undefined for ''. */
+  of(mountPoint: string): Tenant | undefined {
+    return mountPoint === '' ? undefined : (this.#tenants.get(mountPoint) ?? this.#add(mountPoint));
+  }
+
+  values(): MapIterator<Tenant> {
+    return this.#tenants.values();
+  }
+
+  /** The tenants that have a label in the metrics, and the sum of the others if there are any. */
+  labelled(): TenantUsage[] {
+    const others = [...this.values().filter(one => !this.#labelled.has(one)), ...this.#forgotten];
+    return [...this.#labelled, ...(others.length === 0 ? [] : [summedUsage(otherLabel, others)])];
+  }
+
+  /** Puts changed rules into force. */
+  applyLimits(): void {
+    for (const tenant of this.values()) this.#limit(tenant);
+  }
+
+  /** Drops a tenant's counters, unless it still has a session or a retained message here. */
+  forget(tenant: Tenant): void {
+    if (tenant.sessions + tenant.retainedMessages > 0) return;
+    this.#tenants.delete(tenant.mountPoint);
+    if (!this.#labelled.delete(tenant))
+      this.#forgotten = [summedUsage(otherLabel, [tenant, ...this.#forgotten])];
+  }
+
+  #add(mountPoint: string): Tenant {
+    if (this.#tenants.size >= this.#sweepSize) {
+      for (const tenant of this.values()) this.forget(tenant);
+      this.#sweepSize = Math.max(sweepSizeMin, 2 * this.#tenants.size);
+    }
+    // A slice of a topic would keep the whole topic in memory.
+    const tenant = new Tenant(structuredClone(mountPoint));
+    this.#tenants.set(tenant.mountPoint, tenant);
+    if (this.#labelled.size < this.#context.limits.tenantLabelsMax) this.#labelled.add(tenant);
+    this.#limit(tenant);
+    return tenant;
+  }
+
+  #limit(tenant: Tenant): void {
+    const { clientLimits, limits, clock } = this.#context;
+    tenant.limit(
+      clientLimits.ofMountPoint(tenant.mountPoint),
+      limits.rateBurstMs,
+      clock.monotonicMs(),
+    );
+  }
+}
