@@ -23,3 +23,4 @@ export {
   willWithdrawnText,
 } from './wording/event-text.ts';
 export { payloadContains, topicSearch } from './wording/search.ts';
+export { tenantCountTexts, tenantLeftText } from './wording/tenant-text.ts';

@@ -39,6 +39,7 @@ export const brokerAlarmFields = {
   'queue-dead-letters-lost': ['queue', 'count'],
   'site-away': ['user', 'count'],
   'storage-not-ready': ['state'],
+  'stream-deletes-early': ['stream', 'count'],
 } as const;
 
 /** The alarms named `flow`. The package of the flows words them. */

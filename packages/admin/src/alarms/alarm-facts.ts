@@ -17,6 +17,9 @@ export interface AlarmFields {
   readonly ports: readonly number[];
   readonly flow: string;
   readonly queue: string;
+  readonly stream: string;
+  /** The tenant, client or topic that has filled a stream, as text for people. */
+  readonly source: string;
   readonly file: string;
   /** The name of a stored user. */
   readonly user: string;

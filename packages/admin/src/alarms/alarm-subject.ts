@@ -13,6 +13,7 @@ const changing: readonly string[] = [
   'commands',
   'remedy',
   'sickNode',
+  'source',
   'times',
 ] satisfies AlarmField[];
 

@@ -21,7 +21,8 @@ export type AlarmName =
   | 'memory'
   | 'queue'
   | 'site'
-  | 'storage';
+  | 'storage'
+  | 'stream';
 
 export interface Alarm {
   /** An {@link AlarmName}, or a limit's counter. */

@@ -1,7 +1,9 @@
 /** Makes the sentence and the next step of each alarm of a broker from its code and facts. */
+
 import type { Alarm, AlarmName } from './alarm.ts';
 import type { BrokerAlarmCode, brokerAlarmFields } from './alarm-codes.ts';
 import { type FactsWith, type Wording, worded } from './alarm-facts.ts';
+import { durationText } from './duration-text.ts';
 
 type FieldOf<Code extends BrokerAlarmCode> = (typeof brokerAlarmFields)[Code][number];
 
@@ -35,6 +37,7 @@ const nextSteps: Readonly<Record<Exclude<AlarmName, 'queue'>, string>> = {
   site: 'check its line and "godwit ctl refused", and run "godwit ctl flows" on its gateway; disable the user of a site that is closed',
   storage:
     'check the disk and its free space (in a cluster, the log servers first), and read the log',
+  stream: 'limit the sender with "godwit ctl client-limit", or raise the bytesMax of the stream',
 };
 const stepForStall =
   'in a cluster, run "godwit cluster status", which names a full network or a sick machine; on a single broker, find out what slows its disk';
@@ -300,6 +303,14 @@ const kinds: { readonly [Code in BrokerAlarmCode]: AlarmKind<Code> } = {
     severity: 'warning',
     message: ({ user, count }) => `the site ${user} is away${andOthers(count)}`,
     nextStep: nextSteps.site,
+  },
+  'stream-deletes-early': {
+    name: 'stream',
+    severity: 'warning',
+    message: ({ stream, count, source, percent }) =>
+      `the stream "${stream}" is full, and has deleted messages after only ${durationText(count)}` +
+      (source === undefined ? '' : `; about ${percent} % of its bytes came from ${source}`),
+    nextStep: nextSteps.stream,
   },
   'storage-not-ready': {
     name: 'storage',

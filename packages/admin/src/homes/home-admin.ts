@@ -75,6 +75,7 @@ const longRoutes: ReadonlySet<string> = new Set([
   'filtered get /retained',
   'post /retained/remove',
   'post /retained/restore',
+  'tenantStep',
 ]);
 
 export class HomeAdmin {

@@ -7,6 +7,7 @@ import type { RouteName } from '../routes/api-contract.ts';
 import { apiRoutes } from '../routes/api-routes.ts';
 import { connectedPrograms } from '../routes/leftovers.ts';
 import { shownLevel } from '../routes/message-routes.ts';
+import { takeStep } from '../routes/tenants/remove-tenant.ts';
 
 function partial<Query>(run: (query: Query, broker: Broker) => unknown): ApiRoute['run'] {
   return ({ query }, { broker }) => run(query as Query, broker);
@@ -39,6 +40,8 @@ const routes: Readonly<Record<string, ApiRoute['run']>> = {
   })),
   programs: (_, system) => connectedPrograms(system),
   groups: partial((_, { inspector }) => [...inspector.groups()]),
+  tenantUsage: partial((_, { tenants }) => tenants.list()),
+  tenantStep: partial(takeStep),
   unstoredBans: partial((_, { bans, inspector }) =>
     bans.filter(ban => !inspector.storedBans.has(ban)),
   ),

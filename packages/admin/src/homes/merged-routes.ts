@@ -37,6 +37,7 @@ import {
   traffic,
 } from './merged-lists.ts';
 import { summedMetrics } from './merged-metrics.ts';
+import { tenantRemoval, tenants } from './merged-tenants.ts';
 
 type Answer = (request: HomeRequest<never, never>, reports: HomeReports) => unknown;
 
@@ -66,6 +67,8 @@ const answers: Readonly<Partial<Record<RouteName, Answer>>> = {
   'get /refused': refusals,
   'get /traffic': traffic,
   'get /bans': bans,
+  'get /tenants': tenants,
+  'delete /tenants': tenantRemoval,
 
   'get /retained/message': atHomeOfTopic,
   'delete /retained/message': atHomeOfTopic,

@@ -17,6 +17,7 @@ import {
 import type { ProcessWatch } from './process-watch.ts';
 import { measuredStats, statInfos } from './stat-metrics.ts';
 import { measuredStreams, streamMetrics } from './stream-metrics.ts';
+import { measuredTenants, tenantMetrics } from './tenant-metrics.ts';
 
 /** The sources of the metrics. */
 interface Measured extends Pick<AdminSystem, 'broker' | 'version'> {
@@ -127,6 +128,7 @@ export function metricInfos(): readonly MetricInfo[] {
     ...statInfos,
     ...flowMetrics,
     ...streamMetrics,
+    ...tenantMetrics,
     ...homeMetrics,
     ...alarmMetrics,
     ...processMetrics.map(([one]) => one),
@@ -175,6 +177,7 @@ export async function measure(
     ...totalMetrics.map(([info, of]) => measurement(info, of(totals))),
     ...measuredStats({ ...engineStats(), ...serverStats() }),
     ...measuredFlows(flows?.()?.list() ?? []),
+    ...measuredTenants(broker),
     ...measuredStreams(broker, clock.wallMs()),
     ...processMetrics.map(([info, of]) => measurement(info, of({ broker, process, version }))),
   ];

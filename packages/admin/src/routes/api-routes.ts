@@ -27,6 +27,7 @@ import { userCsvRoutes } from './settings/user-csv-routes.ts';
 import { userRoutes } from './settings/user-routes.ts';
 import { statsRoutes } from './stats-routes.ts';
 import { streamRoutes } from './stream-routes.ts';
+import { tenantRoutes } from './tenants/tenant-routes.ts';
 
 /** The routes by their heading in the reference. */
 export const routesBySubject = {
@@ -34,6 +35,7 @@ export const routesBySubject = {
   'The server': [...serverRoutes, ...statsRoutes],
   'Cluster and maintenance': [...clusterRoutes, ...maintenanceRoutes],
   Clients: [...clientRoutes, offlineRoute, ...groupRoutes],
+  Tenants: tenantRoutes,
   Troubleshooting: [...diagnosisRoutes, ...deliveryRoutes],
   Messages: [...messageRoutes, ...retainedUndoRoutes],
   Flows: flowRoutes,

@@ -3,10 +3,12 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { ClientLimitRule, RefusalEntry } from '@godwit/broker';
 import {
+  clientLimitFault,
   clientLimitKinds,
   clientLimitNames,
-  limitRanges,
+  clientLimitRanges,
   refusalKinds,
+  tenantOnlyLimitNames,
   trafficCounters,
 } from '@godwit/broker/internal';
 import { parseTopicFilter, topicMatchesFilter } from '@godwit/protocol';
@@ -29,15 +31,19 @@ const client = { home, clientId: z.string(), username: z.string().nullable(), ad
 const counts = z.object(shapeOf(trafficCounters, () => z.number()));
 const rule = z.strictObject({
   kind: z.enum(clientLimitKinds),
-  value: name.min(1).describe('A client identifier, a user name or a group.'),
+  value: name.min(1).describe('A client identifier, a user name, a group or a mount point.'),
   stored: z.boolean().optional().describe('Without it, a change lasts until a reload or restart.'),
   ...shapeOf(clientLimitNames, key =>
     z
       .int()
-      .min(limitRanges[key][0])
-      .max(limitRanges[key][1])
+      .min(clientLimitRanges[key][0])
+      .max(clientLimitRanges[key][1])
       .optional()
-      .describe(`Replaces \`limits.${key}\` for these clients.`),
+      .describe(
+        tenantOnlyLimitNames.includes(key)
+          ? `Only for a mount point: like \`limits.${key}\`, for one tenant.`
+          : `Like \`limits.${key}\`, for these clients.`,
+      ),
   ),
 });
 
@@ -199,7 +205,7 @@ export const diagnosisRoutes = [
   route({
     method: 'get',
     path: '/client-limits',
-    summary: 'The limits of single clients, users and groups.',
+    summary: 'The limits of single clients, users, groups and tenants.',
     scope: 'read',
     answer: z.object({ items: z.array(rule) }),
     run: (_, { broker, settings }) => ({
@@ -222,6 +228,8 @@ export const diagnosisRoutes = [
       const before =
         broker.clientLimits.find(one => one.kind === body.kind && one.value === body.value) ?? null;
       const hasLimits = clientLimitNames.some(key => key in body);
+      const fault = hasLimits && clientLimitFault(body, broker.tenants.mountPoints);
+      if (fault) throw Problem.invalid(`${fault.field} ${fault.message}`, [fault]);
       if (stored) {
         const change = { ...settingOf(body), document: hasLimits ? body : null };
         await changeSettings(input, system, [change]);

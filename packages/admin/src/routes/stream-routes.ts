@@ -39,6 +39,21 @@ const stream = z.object({
   dropped: z
     .int()
     .describe('Messages deleted at `bytesMax`, or missed with QoS 0, since the start.'),
+  deletesEarly: z
+    .object({
+      keptSeconds: z.int().describe('How far back the stream reached after that deletion.'),
+      source: z
+        .object({
+          mountPoint: z.string().nullable().describe('The tenant, if the topic has one.'),
+          clientId: z.string().nullable().describe('Its busiest client, if that is known.'),
+          topic: z.string().describe('Its busiest topic.'),
+          percent: z.int().describe('Its estimated part of the bytes.'),
+        })
+        .nullable()
+        .describe('Who has sent the most bytes; null if too few have arrived since the start.'),
+    })
+    .optional()
+    .describe('Present for an hour after `bytesMax` has deleted a message before `keepSeconds`.'),
 });
 
 const point = z.object({

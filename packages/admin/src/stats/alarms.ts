@@ -12,6 +12,7 @@ import { growthAlarms } from './growth-alarms.ts';
 import { loginAlarms } from './login-alarms.ts';
 import { takeMemoryAlarms } from './memory-refusals.ts';
 import type { Stats } from './stats.ts';
+import { streamAlarms } from './stream-alarms.ts';
 
 /** How many one-second samples an alarm lasts after a limit was hit. */
 const recentSamples = 60;
@@ -34,6 +35,7 @@ export function alarmsOf(system: AdminSystem, stats: Stats): readonly Alarm[] {
   }
   for (const alarm of system.flows?.()?.alarms() ?? []) alarms.push({ name: 'flow', ...alarm });
   alarms.push(...system.broker.queues.list().flatMap(queueAlarms));
+  alarms.push(...system.broker.streams.list().flatMap(streamAlarms));
   const counts = hits(stats);
   alarms.push(...takeMemoryAlarms(counts, system.broker));
   for (const [counter, count] of counts) {

@@ -20,6 +20,7 @@ const phrases = {
   'patch /clients/{clientId}/attributes': 'changed/change the attributes of the client $1',
   'delete /clients/{clientId}/connection': 'disconnected/disconnect the client $1',
   'delete /clients/{clientId}': 'ended/end the session of the client $1',
+  'delete /tenants': 'removed/remove the tenant {mountPoint}',
   'put /client-limits': 'changed/change the limits of {value}',
   'delete /retained': 'deleted/delete the retained messages of {filter}',
   'delete /retained/message': 'deleted/delete the retained message of {topic}',

@@ -19,12 +19,14 @@ import { schemaCommands } from '../ctl/schema-commands.ts';
 import { serverCommands } from '../ctl/server-commands.ts';
 import { settingCommands } from '../ctl/setting-commands.ts';
 import { streamCommands } from '../ctl/stream-commands.ts';
+import { tenantCommands } from '../ctl/tenant-commands.ts';
 import { userCommands } from '../ctl/user-commands.ts';
 import { ExitCode } from '../exit-code.ts';
 
 const groups: Readonly<Record<string, readonly CtlCommand[]>> = {
   'The server:': serverCommands,
   'Clients:': clientCommands,
+  'Tenants:': tenantCommands,
   'Troubleshooting:': [...reportCommands, ...diagnosisCommands],
   'Messages:': messageCommands,
   'Flows:': flowCommands,

@@ -86,6 +86,7 @@ const withoutCursor: Record<Exclude<ListWith<'offset'>, ListWith<'cursor'>>, tru
   'get /refused': true,
   'get /retained/tree': true,
   'get /rule-sets': true,
+  'get /tenants': true,
 };
 
 /** Reads one page of a list, or with `--all` every page. */

@@ -99,7 +99,7 @@ export const diagnosisCommands: readonly CtlCommand[] = [
   }),
   listing({
     usage: 'client-limits',
-    summary: 'the limits of single clients, users and groups',
+    summary: 'the limits of single clients, users, groups and tenants',
     route: 'get /client-limits',
     columns: ['kind', 'value', 'limits'],
     row: ({ kind, value, ...limits }) => ({
@@ -112,7 +112,8 @@ export const diagnosisCommands: readonly CtlCommand[] = [
   }),
   {
     usage: 'client-limit <kind> <value> [name=number...]',
-    summary: 'replaces the limits of a clientId, username or group until the next reload',
+    summary:
+      'replaces the limits of a clientId, username, group or mountPoint until the next reload',
     options: [option('--stored', 'keep the change across reloads and restarts')],
     async run(api, given, { stored }) {
       const [kind, value, texts] = given as unknown as [string, string, string[]];

@@ -56,7 +56,7 @@ function unlessGone(error: unknown): false {
   throw error;
 }
 
-async function isConfirmed(): Promise<boolean> {
+export async function isConfirmed(): Promise<boolean> {
   process.stderr.write('Remove them? (yes, no) [no] ');
   const reader = createInterface({ input: process.stdin });
   const { value = '' } = await reader[Symbol.asyncIterator]().next();

@@ -35,6 +35,7 @@ const byName: Readonly<Record<AlarmName | (string & {}), readonly Fix[]>> = {
   login: [{ label: 'Open these users', path: '/users', query: { expiring: true } }],
   memory: [slow, limits],
   site: [],
+  stream: [{ label: 'Open the streams', path: '/streams' }],
   storage: [slow, limits],
   flow: [{ label: 'Open the flows', path: '/flows' }],
   queue: [{ label: 'Open the queues', path: '/queues' }],
@@ -91,6 +92,7 @@ const replacesStep: Readonly<Record<Exclude<AlarmCode, ClusterProblemCode>, bool
   'queue-dead-letters-lost': true,
   'site-away': false,
   'storage-not-ready': false,
+  'stream-deletes-early': false,
   'flow-all-paused': true,
   'flow-gone': true,
   'flow-error': true,
@@ -109,7 +111,8 @@ export function showsNextStep({ code }: Pick<Alarm, 'code'>): boolean {
 }
 
 export function alarmFixes({ name, facts }: Pick<Alarm, 'name' | 'facts'>): readonly Fix[] {
-  const subject = name === 'flow' || name === 'queue' ? facts?.[name] : undefined;
+  const subject =
+    name === 'flow' || name === 'queue' || name === 'stream' ? facts?.[name] : undefined;
   if (subject !== undefined) {
     return [{ label: `Open the ${name} ${subject}`, path: `/${name}`, query: { name: subject } }];
   }

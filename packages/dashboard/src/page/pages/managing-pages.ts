@@ -18,3 +18,4 @@ export { Configuration } from './settings/configuration.tsx';
 export { Limits } from './settings/limits.tsx';
 export { StreamPage, Streams } from './streams/streams.tsx';
 export { TopicHistory } from './streams/topic-history.tsx';
+export { Tenants } from './tenants/tenants.tsx';

@@ -58,6 +58,7 @@ export const groups: readonly PageGroup[] = [
       { path: '/refused', title: 'Refused', Component: Refused },
       { path: '/slow', title: 'Slow clients', Component: SlowClients },
       { path: '/traffic', title: 'Traffic', Component: Traffic },
+      { path: '/tenants', title: 'Tenants', Component: onDemand('Tenants') },
       {
         path: '/connect',
         title: 'Connect a device',

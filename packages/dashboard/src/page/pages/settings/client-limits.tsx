@@ -1,6 +1,7 @@
-/** Lists and edits the limits of single clients, users and groups. */
+/** Lists and edits the limits of single clients, users, groups and tenants. */
 
 import type { ClientLimitAnswer as Rule } from '@godwit/admin';
+import { useSignal } from '@preact/signals';
 import { call } from '../../api/request.ts';
 import { bytes, count } from '../../format/units.ts';
 import { useResource } from '../../live/resource.ts';
@@ -18,13 +19,25 @@ const kinds: Readonly<Record<string, string>> = {
   clientId: 'Client',
   username: 'User',
   group: 'Group',
+  mountPoint: 'Tenant',
 };
-const limits = [
+const clientLimits = [
   ['publishMessagesPerSecond', 'Messages per second', count],
   ['publishBytesPerSecond', 'Bytes per second', bytes],
   ['payloadBytesMax', 'Payload bytes', bytes],
   ['queueMessagesMax', 'Queued messages', count],
   ['queueBytesMax', 'Queued bytes', bytes],
+  ['inflightMax', 'Messages in flight', count],
+] as const;
+/** Only a tenant can have the limits after those of a client. */
+const limits = [
+  ...clientLimits,
+  ['connectionsMax', 'Connections', count],
+  ['connectsPerSecond', 'Connects per second', count],
+  ['sessionsMax', 'Sessions', count],
+  ['retainedMessagesMax', 'Retained messages', count],
+  ['retainedBytesMax', 'Retained bytes', bytes],
+  ['totalQueueBytesMax', 'Bytes in all queues', bytes],
 ] as const;
 
 const put = (body: Rule): Promise<unknown> => call('put /client-limits', { body });
@@ -90,7 +103,10 @@ export function ClientLimits() {
       <header class="head">
         <h1>Client limits</h1>
       </header>
-      <p class="about quiet">Changes apply at once.</p>
+      <p class="about quiet">
+        Changes apply at once, but messages in flight from the next connection on. The clients of a
+        tenant share its rates.
+      </p>
       <div class="beside">
         <section>
           <Listed list={list} none="No client, user or group has its own limits.">
@@ -114,13 +130,15 @@ export function ClientLimits() {
 
 function RuleForm({ rule, saved }: { readonly rule: Rule; readonly saved: () => Promise<void> }) {
   const form = useFormState();
+  const chosen = useSignal<string>(rule.kind);
+  const offered = chosen.value === 'mountPoint' ? limits : clientLimits;
   const submit = (fields: FormData): Promise<void> => {
     const changed: Rule = {
       kind: textOf(fields, 'kind') as Rule['kind'],
       value: textOf(fields, 'value'),
       stored: fields.has('stored'),
     };
-    for (const [name] of limits)
+    for (const [name] of offered)
       if (textOf(fields, name) !== '') changed[name] = Number(textOf(fields, name));
     return form.run(async () => {
       const { kind, value, stored } = changed;
@@ -138,16 +156,21 @@ function RuleForm({ rule, saved }: { readonly rule: Rule; readonly saved: () => 
     <SideForm form={form} title="Set limits" isWanted={rule.value !== ''} onSubmit={submit}>
       <label class="field">
         Kind
-        <select name="kind">
+        <select
+          name="kind"
+          onChange={event => {
+            chosen.value = event.currentTarget.value;
+          }}
+        >
           {Object.entries(kinds).map(([kind, name]) => (
-            <option key={kind} value={kind} selected={kind === rule.kind}>
+            <option key={kind} value={kind} selected={kind === chosen.value}>
               {name}
             </option>
           ))}
         </select>
       </label>
       <TextField label="Who" name="value" value={rule.value} isRequired isVerbatim />
-      {limits.map(([name, label]) => (
+      {offered.map(([name, label]) => (
         <TextField
           key={name}
           label={label}

@@ -63,7 +63,11 @@ export function StreamPage() {
               ['Size', sizeOf(stream)],
               [
                 'Kept',
-                stream.keepSeconds ? `for ${duration(stream.keepSeconds)}` : 'until it is full',
+                stream.deletesEarly
+                  ? `only ${duration(stream.deletesEarly.keptSeconds)} of ${duration(stream.keepSeconds!)}`
+                  : stream.keepSeconds
+                    ? `for ${duration(stream.keepSeconds)}`
+                    : 'until it is full',
               ],
               ['Readers', count(stream.readers)],
               ['Readers behind by', counted(stream.lagMessages, 'message')],
