@@ -18,6 +18,6 @@ export {
   type MigrationReport,
   migrateMosquitto,
 } from './mosquitto/migrate-mosquitto.ts';
-export { mapMosquittoConf } from './mosquitto/mosquitto-conf.ts';
+export { mapMosquittoConf } from './config/mosquitto/mosquitto-conf.ts';
 export { MosquittoDbError } from './mosquitto/mosquitto-db.ts';
-export { readMosquittoConf } from './mosquitto/read-conf.ts';
+export { readMosquittoConf } from './config/mosquitto/read-conf.ts';

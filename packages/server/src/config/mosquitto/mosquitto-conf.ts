@@ -4,8 +4,8 @@
  */
 import { dirname } from 'node:path';
 import { stringify } from 'smol-toml';
-import { newestDefaults } from '../config/defaults/recommended-defaults.ts';
-import { doubtsAbout } from '../config/files/security-files.ts';
+import { newestDefaults } from '../defaults/recommended-defaults.ts';
+import { doubtsAbout } from '../files/security-files.ts';
 import { type ConfSection, type Setting, SettingError } from './conf-section.ts';
 import { mapBridges, type SecretFile } from './map-bridges.ts';
 import { mapLimits } from './map-limits.ts';

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { suite, test } from 'node:test';
 import { parse } from 'smol-toml';
-import { configSchema } from '../config/schema.ts';
+import { configSchema } from '../schema.ts';
 import { type MappedConf, mapMosquittoConf, type SecurityFiles } from './mosquitto-conf.ts';
 import { parseMosquittoConf } from './parse-conf.ts';
 import { confLines } from './read-conf.ts';

@@ -3,7 +3,7 @@
 import { isIP, isIPv4 } from 'node:net';
 import { networkInterfaces } from 'node:os';
 import { mountPointFault } from '@godwit/broker/internal';
-import type { AuthenticatorConfig, ListenerConfig } from '../config/config.ts';
+import type { AuthenticatorConfig, ListenerConfig } from '../config.ts';
 import type { ConfSection, Setting } from './conf-section.ts';
 import { goAuthAdvice } from './go-auth-advice.ts';
 
