@@ -13,6 +13,7 @@ export { FileFaultError } from './file-fault-error.ts';
 export { publicKey, secretKey } from './jwt/file-key.ts';
 export { nameAttribute } from './ldap/name-attribute.ts';
 export { algorithmFault } from './password/hex-hash.ts';
+export { mosquittoHash } from './password/mosquitto-hash.ts';
 export { scramHash } from './password/scram-hash.ts';
 export { userNameFault, withoutUser, withUser } from './password/user-file.ts';
 export { checkUser } from './password/user-record.ts';

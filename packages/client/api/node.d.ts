@@ -536,6 +536,7 @@ export interface NodeClientOptions extends ClientOptions {
     tls?: TlsClientOptions;
     headers?: Readonly<Record<string, string>>;
     proxy?: string | URL;
+    localAddress?: string;
 }
 export declare function nodeTransport(urls: ServerUrls, options: NodeClientOptions, wsOptions?: object): Transport;
 

@@ -15,7 +15,10 @@ Object.assign(counterparts, {
   socksProxy: 'proxy',
   wsOptions: 'headers',
 });
+knownNames.client = [...knownNames.client, 'localAddress'];
 knownNames.tls =
-  'ca cert key passphrase serverName rejectUnauthorized minVersion alpnProtocols'.split(' ');
+  'ca cert key passphrase serverName rejectUnauthorized checkName ciphers minVersion alpnProtocols'.split(
+    ' ',
+  );
 checks.of = checkSettings;
 checks.close = checkClose;

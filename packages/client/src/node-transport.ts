@@ -17,6 +17,8 @@ export interface NodeClientOptions extends ClientOptions {
    * CONNECT. The proxy resolves the server's name; TLS still runs end to end.
    */
   proxy?: string | URL;
+  /** The address of this machine to connect from. It has no effect with `proxy`. */
+  localAddress?: string;
 }
 
 /**
@@ -28,7 +30,7 @@ export function nodeTransport(
   options: NodeClientOptions,
   wsOptions?: object,
 ): Transport {
-  const { tls, headers, proxy } = options;
+  const { tls, headers, proxy, localAddress } = options;
   const messageBytesMax = receivedMessageBytesMax(options);
   for (const url of [urls].flat()) {
     checkServerUrl(url, { proxy });
@@ -38,7 +40,7 @@ export function nodeTransport(
   return (url, { signal }) =>
     needsBunWebSocket(url)
       ? bunWebSocket(options, wsOptions)(url, { signal })
-      : connectUrl(url, { tls, headers, proxy, messageBytesMax, wsOptions, signal });
+      : connectUrl(url, { tls, headers, proxy, localAddress, messageBytesMax, wsOptions, signal });
 }
 
 /**

@@ -21,7 +21,7 @@ export interface ConnectUrlOptions extends AttemptOptions {
   readonly wsOptions?: object;
   /** As with `connectTcp`; not for `unix:`. */
   readonly proxy?: string | URL;
-  /** As with `connectTcp`; for `mqtt:` only. */
+  /** As with `connectTcp`; not for `unix:`. */
   readonly localAddress?: string;
 }
 
@@ -54,9 +54,10 @@ export async function connectUrl(url: URL, options: ConnectUrlOptions = {}): Pro
     plain.username = '';
     plain.password = '';
     plain.hash = '';
-    const webSocket = { url: plain.href, headers, messageBytesMax, wsOptions };
+    const bound = localAddress === undefined ? wsOptions : { localAddress, ...wsOptions };
+    const webSocket = { url: plain.href, headers, messageBytesMax, wsOptions: bound };
     return connectWebSocket({ ...webSocket, tls, proxy, ...attempt });
   }
-  if (transport === 'tls') return connectTls({ host, port, tls, proxy, ...attempt });
+  if (transport === 'tls') return connectTls({ host, port, tls, proxy, localAddress, ...attempt });
   return connectTcp({ host, port, proxy, localAddress, ...attempt });
 }

@@ -1,9 +1,9 @@
 /**
  * The hashes of mosquitto_passwd: `$7$101$salt$hash` (PBKDF2 with SHA-512) and the older
  * `$6$salt$hash` (SHA-512 of password and salt). Both are cheap to crack unless the password is long
- * and random, so only generated passwords are written in this way.
+ * and random, so they are written only for generated passwords and for files that Mosquitto reads.
  */
-import { createHash, pbkdf2, pbkdf2Sync, timingSafeEqual } from 'node:crypto';
+import { createHash, pbkdf2, pbkdf2Sync, randomBytes, timingSafeEqual } from 'node:crypto';
 import { promisify } from 'node:util';
 
 const derive = promisify(pbkdf2);
@@ -50,6 +50,13 @@ export function isSaltedHash(text: string): boolean {
 /** The `$6$` hash of a password. Never use it for a password that a person has chosen. */
 export function saltedHash(password: string, salt: Uint8Array): string {
   return `$6$${Buffer.from(salt).toString('base64')}$${sha512(password, salt).toString('base64')}`;
+}
+
+/** The `$7$` hash of a password, with the iterations of Mosquitto 2.1 and the salt size of 2.0. */
+export async function mosquittoHash(password: string): Promise<string> {
+  const [iterations, salt] = [1000, randomBytes(12)];
+  const hash = await derive(password, salt, iterations, hashBytes, 'sha512');
+  return `$7$${iterations}$${salt.toString('base64')}$${hash.toString('base64')}`;
 }
 
 function sha512(password: string | Uint8Array, salt: Uint8Array): Buffer {

@@ -1,4 +1,5 @@
 /** The options shared by `pub` and `sub`: server, credentials, session and will. */
+import { isIP } from 'node:net';
 import type { CloseOptions, WillOptions } from '@godwit/client';
 import type { NodeClientOptions } from '@godwit/client/node';
 import type { QoS } from '@godwit/protocol';
@@ -21,6 +22,8 @@ export interface ConnectionValues extends ServerValues {
   readonly willPayload?: string;
   readonly willQos?: QoS;
   readonly willRetain?: boolean;
+  readonly bindAddress?: string;
+  readonly maxInflight?: number;
   readonly debug?: boolean;
 }
 
@@ -32,6 +35,7 @@ export interface Connecting {
 }
 
 const keepAliveMax = 65_535;
+const inflightMax = 65_535;
 
 const versions: Readonly<Record<string, 3 | 4 | 5>> = {
   5: 5,
@@ -71,6 +75,13 @@ export function addConnectionOptions(command: Command): Command {
     .option('--will-payload <text>', 'payload of the will')
     .option('--will-qos <qos>', 'QoS of the will', qos)
     .option('--will-retain', 'retain the will')
+    .option('-A, --bind-address <address>', 'connect from this address of the machine', ipAddress)
+    .option(
+      '-M, --max-inflight <count>',
+      'most unacknowledged messages to send; 0: no limit',
+      integer(0, inflightMax),
+    )
+    .option('--nodelay', "no effect: Nagle's algorithm is always off")
     .option('-d, --debug', 'log connection events')
     .option('--quiet', 'print no errors, except usage errors');
 }
@@ -100,6 +111,8 @@ export function connecting(values: ConnectionValues): Connecting {
       credentials: { username, password },
       tls,
       proxy,
+      ...(values.bindAddress && { localAddress: values.bindAddress }),
+      ...(values.maxInflight !== undefined && { inflightMax: values.maxInflight || inflightMax }),
       keepAliveMs: values.keepalive * 1000,
       // Long-running commands override this with `reconnectingClient`.
       reconnect: false,
@@ -123,6 +136,12 @@ function will(values: ConnectionValues, property: PropertySets): WillOptions | u
 export function protocolVersion(text: string): 3 | 4 | 5 {
   if (!Object.hasOwn(versions, text)) throw new InvalidArgumentError('Expected 5, 311 or 31.');
   return versions[text];
+}
+
+function ipAddress(text: string): string {
+  if (text === 'localhost') return '127.0.0.1';
+  if (isIP(text) === 0) throw new InvalidArgumentError('Expected an IP address.');
+  return text;
 }
 
 function property(argument: string, sets: PropertySets = noProperties()): PropertySets {

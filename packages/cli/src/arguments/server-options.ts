@@ -5,7 +5,7 @@ import { join, resolve } from 'node:path';
 import type { TlsClientOptions } from '@godwit/client/node';
 import { readTextFile, trimPem } from '@godwit/runtime/text-file';
 import { checkServerUrl } from '@godwit/transport/internal';
-import type { Command } from 'commander';
+import { type Command, Option } from 'commander';
 import { UsageError, unreadableFile } from '../usage-error.ts';
 import { integer } from './numbers.ts';
 import { readUrl, type ServerUrl } from './server-url.ts';
@@ -22,6 +22,12 @@ export interface ServerValues {
   readonly cert?: string;
   readonly key?: string;
   readonly insecure?: boolean;
+  readonly insecureName?: boolean;
+  readonly tlsUseOsCerts?: boolean;
+  readonly tlsVersion?: string;
+  readonly tlsAlpn?: string;
+  readonly ciphers?: string;
+  readonly quiet?: boolean;
   readonly proxy?: string;
 }
 
@@ -37,6 +43,8 @@ export interface ServerAddress {
 const portMax = 65_535;
 const plainPort = 1883;
 const securePort = 8883;
+const insecureWarning =
+  'warning: --insecure accepts any certificate, and ignores the CA certificates; to skip only the check of the name, as Mosquitto does, use --insecure-name\n';
 
 /** Adds the options; their values are {@link ServerValues}. */
 export function addServerOptions(command: Command, host: string): Command {
@@ -57,6 +65,20 @@ export function addServerOptions(command: Command, host: string): Command {
     .option('--cert <file>', 'TLS: client certificate, in PEM')
     .option('--key <file>', 'TLS: its key, in PEM')
     .option('--insecure', 'TLS: do not verify the server certificate')
+    .option(
+      '--insecure-name',
+      "TLS: verify the certificate but not its name, as Mosquitto's --insecure",
+    )
+    .option('--tls-use-os-certs', "TLS: trust the system's CA certificates")
+    .addOption(
+      new Option('--tls-version <version>', 'TLS: the oldest version to accept').choices([
+        'tlsv1.3',
+        'tlsv1.2',
+        'tlsv1.1',
+      ]),
+    )
+    .option('--tls-alpn <protocol>', 'TLS: the protocol name to ask for')
+    .option('--ciphers <list>', "TLS: the cipher suites to offer, in OpenSSL's format")
     .option('--proxy <url>', 'go through socks5:// or http://[user:password@]host[:port]');
 }
 
@@ -68,7 +90,8 @@ export function serverAddress(values: ServerValues): ServerAddress {
   if (given !== undefined && (values.unix ?? values.port) !== undefined) {
     throw new UsageError('-L already gives the server address: leave out -p and --unix');
   }
-  if (tls !== undefined && !/^(mqtts|wss):/.test(url)) {
+  const isSecure = /^(mqtts|wss):/.test(url);
+  if (tls !== undefined && !isSecure) {
     throw new UsageError('--cafile, --cert, --key and --insecure need mqtts:// or wss://');
   }
   try {
@@ -78,7 +101,7 @@ export function serverAddress(values: ServerValues): ServerAddress {
   }
   return {
     url,
-    tls,
+    tls: isSecure ? withHandshake(tls, values) : undefined,
     proxy,
     username: values.username ?? given?.username,
     password: values.pw ?? given?.password,
@@ -99,21 +122,40 @@ function ownUrl({ host, port, unix }: ServerValues, isSecure: boolean): string {
   return `mqtt://${name}:${port ?? plainPort}`;
 }
 
+/** As in Mosquitto's clients, the options of the handshake do not turn TLS on. */
+function withHandshake(
+  tls: TlsClientOptions | undefined,
+  { tlsVersion, tlsAlpn, ciphers }: ServerValues,
+): TlsClientOptions | undefined {
+  if ((tlsVersion ?? tlsAlpn ?? ciphers) === undefined) return tls;
+  return {
+    ...tls,
+    minVersion: tlsVersion === 'tlsv1.3' ? 'TLSv1.3' : 'TLSv1.2',
+    ...(tlsAlpn && { alpnProtocols: [tlsAlpn] }),
+    ...(ciphers && { ciphers }),
+  };
+}
+
 function tlsOptions(values: ServerValues): TlsClientOptions | undefined {
-  const { cafile, capath, cert, key, insecure } = values;
+  const { cafile, capath, cert, key, insecure, insecureName, tlsUseOsCerts } = values;
   if ((cert === undefined) !== (key === undefined)) {
     throw new UsageError('--cert and --key must both be given');
   }
-  if ((cafile ?? capath ?? cert ?? insecure) === undefined) return undefined;
+  const trusted = cafile ?? capath ?? tlsUseOsCerts;
+  if ((trusted ?? cert ?? insecure ?? insecureName) === undefined) return undefined;
+  if (insecure && trusted !== undefined && !values.quiet) process.stderr.write(insecureWarning);
   const authorities = [
     ...(cafile === undefined ? [] : [pemIn(cafile, '--cafile')]),
     ...(capath === undefined ? [] : certificatesIn(capath)),
+    // Only a command with TLS should pay for loading that module.
+    ...(tlsUseOsCerts ? process.getBuiltinModule('node:tls').getCACertificates('system') : []),
   ];
   return {
     ca: authorities.length === 0 ? undefined : authorities.join('\n'),
     cert: cert && pemIn(cert, '--cert'),
     key: key && pemIn(key, '--key'),
     rejectUnauthorized: insecure !== true,
+    ...(insecureName && { checkName: false }),
   };
 }
 

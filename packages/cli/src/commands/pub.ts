@@ -66,6 +66,11 @@ async function publish(values: Values, clock: Clock): Promise<number> {
   const { qos, retain } = values;
   const init: PublishInit = { qos, retain, ...values.property?.publish };
   const payload = await payloadOf(values);
+  if (retain && values.stdinFile && payload?.length === 0 && !values.quiet) {
+    process.stderr.write(
+      'warning: the input is empty, so this deletes the retained message; use -n if you mean that\n',
+    );
+  }
   const debug = debugTo(values.debug === true ? process.stderr : undefined);
   const reconnect = values.reconnect && payload === undefined;
   const client = reconnectingClient('godwit pub', url, options, { ...values, reconnect });

@@ -20,6 +20,10 @@ export interface TlsClientOptions {
   readonly serverName?: string;
   /** False takes any certificate, so that anybody may be at the other end; true by default. */
   readonly rejectUnauthorized?: boolean;
+  /** False takes a trusted certificate that was issued for any name; true by default. */
+  readonly checkName?: boolean;
+  /** The cipher suites to offer, as a list in OpenSSL's format; Node's list by default. */
+  readonly ciphers?: string;
   /** The oldest version to accept; TLS 1.2 by default. */
   readonly minVersion?: 'TLSv1.2' | 'TLSv1.3';
   /** Protocols to ask for (ALPN); `mqtt` alone by default, and none for WebSocket. */
@@ -33,13 +37,15 @@ export interface ConnectTlsOptions extends AttemptOptions {
   /** 1 to 65,535. */
   readonly port: number;
   readonly tls?: TlsClientOptions;
+  /** Address of this machine to connect from; see `connectTcp`. */
+  readonly localAddress?: string;
   /** The proxy's URL; see `connectTcp`. */
   readonly proxy?: string | URL;
 }
 
 /** Implements `connectTls`, which is documented in connect-on-demand.ts. */
 export function connectTls(options: ConnectTlsOptions): Promise<ByteStream> {
-  const { host, port, tls = {}, proxy } = options;
+  const { host, port, tls = {}, proxy, localAddress } = options;
   return attempt(options, ({ succeed, fail }) => {
     const secure = (way: ConnectionOptions): Socket => {
       const asked = clientTlsOptions({ alpnProtocols: ['mqtt'], ...tls }, host);
@@ -53,7 +59,7 @@ export function connectTls(options: ConnectTlsOptions): Promise<ByteStream> {
       return socket;
     };
     if (proxy === undefined) {
-      const socket = secure({ host, port });
+      const socket = secure({ host, port, ...(localAddress && { localAddress }) });
       return () => socket.destroy();
     }
     const tunnel = openTunnel({ proxy, host, port });
@@ -82,11 +88,12 @@ type NodeTlsOptions = Pick<
 
 /** Translates our TLS options to Node's. Any other option of `tls.connect` passes unchanged. */
 export function clientTlsOptions(
-  { serverName, alpnProtocols, ca, cert, key, ...tls }: TlsClientOptions,
+  { serverName, checkName, alpnProtocols, ca, cert, key, ...tls }: TlsClientOptions,
   host: string,
 ): NodeTlsOptions {
   return {
     ...tls,
+    ...(checkName === false && { checkServerIdentity: () => undefined }),
     ca: pem(ca),
     cert: pem(cert),
     key: pem(key),
