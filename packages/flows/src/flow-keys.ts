@@ -14,7 +14,7 @@ import {
 } from '@godwit/runtime/config-keys';
 import type { FlowSettings, OAuthSettings, RemoteSettings } from './config/settings.ts';
 
-export const flowsMax = 64;
+export const flowsMax = 256;
 
 const oauthKeys: Keys<OAuthSettings> = {
   tokenUrl: { type: text(8192), isRequired: true, help: "The issuer's token endpoint." },
@@ -172,6 +172,16 @@ export const flowKeys: Keys<FlowSettings> = {
   sendRetained: {
     type: boolean,
     help: 'To MQTT: on each connection, sends the retained messages that the remote lacks. Default: false.',
+  },
+  qos: {
+    type: integer(0, 2),
+    help: "Between MQTT topics: each message keeps its own QoS, up to this one. Default: all get the remote's `qos`, or 1.",
+  },
+  whenOffline: {
+    type: oneOf(['keep', 'skip-qos0', 'skip']),
+    help:
+      'To MQTT: whether messages from the time without a connection are sent later. Retained ' +
+      'topics get their newest value in any case. Default: `keep`.',
   },
   mapResponseTopic: {
     type: boolean,

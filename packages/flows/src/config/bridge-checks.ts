@@ -9,15 +9,20 @@ export function* bridgeFaults(
   flow: FlowSettings,
   url: URL | null | undefined,
 ): Generator<{ path: string[]; message: string }> {
-  if (flow.mapResponseTopic && url === undefined) {
-    yield { path: ['mapResponseTopic'], message: 'only a flow to an MQTT topic has this key' };
+  for (const key of ['mapResponseTopic', 'qos'] as const) {
+    if ((flow[key] ?? false) !== false && url === undefined)
+      yield { path: [key], message: 'only a flow to an MQTT topic has this key' };
+  }
+  if (flow.whenOffline !== undefined && !url) {
+    yield { path: ['whenOffline'], message: 'only a flow to another MQTT broker has this key' };
   }
   const message = flow.sendRetained ? retainedFault(flow, url) : null;
   if (message !== null) yield { path: ['sendRetained'], message };
-  if (
-    url?.searchParams.get('exactlyOnce') === 'true' &&
-    (flow.each || flow.decode === 'sparkplug')
-  ) {
+  if (url?.searchParams.get('exactlyOnce') !== 'true') return;
+  for (const key of ['qos', 'whenOffline'] as const) {
+    if (flow[key] !== undefined) yield { path: [key], message: 'cannot be used with exactlyOnce' };
+  }
+  if (flow.each || flow.decode === 'sparkplug') {
     yield {
       path: [flow.each ? 'each' : 'decode'],
       message: 'with exactlyOnce a message cannot become several; split it in a flow at the centre',

@@ -5,6 +5,7 @@ import { nearest } from '@godwit/runtime';
 import { checkServerUrl } from '@godwit/transport/connect';
 import { proxyFault } from '@godwit/transport/internal';
 import { ProtoError } from '../decode/proto-error.ts';
+import { isBridge } from '../remotes/mqtt/bridge-mode.ts';
 import type { RemoteKind, Role, TargetOptions } from '../remotes/remote.ts';
 import { shownTo } from '../remotes/secrets.ts';
 import { parseEndpoint } from '../rules/endpoint.ts';
@@ -166,6 +167,20 @@ function* transportFaults(remote: RemoteSettings): Generator<FlowFault> {
     url.protocol === 'mqtts:' || (url.protocol === 'mqtt:' && (remote.ca ?? remote.cert));
   if (url.searchParams.has('alpn') && !isTls)
     yield { path: ['url'], message: 'alpn needs mqtts://' };
+  for (const name of isTls || url.protocol === 'wss:'
+    ? []
+    : ['checkName', 'tlsVersion', 'ciphers']) {
+    if (url.searchParams.has(name))
+      yield { path: ['url'], message: `${name} needs mqtts:// or wss://` };
+  }
+  if (
+    isBridge(url) &&
+    (remote.clientId === undefined || url.searchParams.get('exactId') !== 'true')
+  )
+    yield {
+      path: ['url'],
+      message: 'bridge needs one connection for all flows; add exactId=true and a clientId',
+    };
   try {
     if (remote.proxy !== undefined) checkServerUrl(url, { proxy: remote.proxy });
   } catch (error) {
@@ -211,8 +226,8 @@ function* optionFaults(
   if (flow.retain !== undefined && kind !== null && !kind.schemes.includes('mqtt')) {
     yield { path: ['retain'], message: 'only a flow to an MQTT topic has this key' };
   }
-  const isBridge = kind?.schemes.includes('mqtt');
-  yield* bridgeFaults(flow, target && (isBridge ? parseRemoteUrl(target.url).urls[0] : undefined));
+  const isMqtt = kind?.schemes.includes('mqtt');
+  yield* bridgeFaults(flow, target && (isMqtt ? parseRemoteUrl(target.url).urls[0] : undefined));
   if (target) yield* headerFaults(flow.headers, target);
 }
 

@@ -3,6 +3,7 @@
  * that cannot carry the loop mark. Places are compared as patterns, in which `+` stands for any text
  * within a level and `#` for any text.
  */
+import { isBridge, triesPrivate } from '../remotes/mqtt/bridge-mode.ts';
 import { parseEndpoint } from '../rules/endpoint.ts';
 import { parseTemplate, shapeOf } from '../rules/template.ts';
 import { parseRemoteUrl } from './remote-address.ts';
@@ -12,6 +13,8 @@ interface End {
   /** The first server of the remote; empty for this broker. */
   readonly server: string;
   readonly patterns: readonly string[];
+  /** The name of the remote, if it has the option `bridge`. */
+  readonly bridge: string | null;
 }
 
 interface Link {
@@ -19,6 +22,8 @@ interface Link {
   readonly from: End;
   readonly to: End;
   readonly losesMark: boolean;
+  /** The target is a bridge whose broker returns none of the bridge's own messages. */
+  readonly hasNoEcho: boolean;
 }
 
 /** The names of the flows on such a circle; null if there is none. All flows must be valid. */
@@ -41,7 +46,7 @@ export function isOneWay(flow: FlowSettings, settings: FlowsSettings): boolean {
 function circleThrough(start: Link, links: readonly Link[]): string[] | null {
   const paths = new Map([[start, [start.name]]]);
   for (const [link, path] of paths) {
-    for (const next of links.filter(other => feeds(link.to, other.from))) {
+    for (const next of links.filter(other => feeds(link, other))) {
       if (next === start) return path;
       if (!paths.has(next)) paths.set(next, [...path, next.name]);
     }
@@ -67,10 +72,16 @@ function linkOf(flow: FlowSettings, settings: FlowsSettings): Link {
   );
   const carries = (address: typeof source, at: string): boolean =>
     address === null || address.kind.carriesProperties?.(address.urls[0], at) === true;
+  const endOf = (address: typeof source, end: string, patterns: string[]): End => ({
+    server: address === null ? '' : `//${address.urls[0].host}`,
+    patterns,
+    bridge: address !== null && isBridge(address.urls[0]) ? parseEndpoint(end).remote : null,
+  });
   return {
     name: flow.name,
-    from: { server: source === null ? '' : `//${source.urls[0].host}`, patterns },
-    to: { server: target === null ? '' : `//${target.urls[0].host}`, patterns: written },
+    from: endOf(source, flow.from, patterns),
+    to: endOf(target, flow.to, written),
+    hasNoEcho: target !== null && triesPrivate(target.urls[0]),
     losesMark: !carries(source, place) || !carries(target, shapeOf(template)),
   };
 }
@@ -82,7 +93,11 @@ function patternOf(expression: string, topic: string): string {
   return match === null || /[+#]/.test(topic.slice(0, cut)) ? '#' : topic.slice(cut);
 }
 
-function feeds(to: End, from: End): boolean {
+function feeds(link: Link, next: Link): boolean {
+  const [{ to }, { from }] = [link, next];
+  if (link.hasNoEcho && to.bridge === from.bridge) return false;
+  if (to.server === '' && link.from.bridge !== null && link.from.bridge === next.to.bridge)
+    return false;
   return to.server === from.server && to.patterns.some(a => from.patterns.some(b => overlap(a, b)));
 }
 

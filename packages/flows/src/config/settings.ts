@@ -45,6 +45,8 @@ export interface FlowSettings
   readonly from: string;
   readonly everyHome?: boolean | undefined;
   readonly sendRetained?: boolean | undefined;
+  readonly qos?: number | undefined;
+  readonly whenOffline?: 'keep' | 'skip-qos0' | 'skip' | undefined;
 }
 
 export interface FlowsSettings {

@@ -10,6 +10,7 @@ import {
   type Timer,
 } from '@godwit/runtime';
 import type { Engine } from '@godwit/storage';
+import { bridgeFiltersOf } from '../config/bridge-filters.ts';
 import { isOneWay } from '../config/find-loop.ts';
 import { idConflictsOf } from '../config/id-conflicts.ts';
 import { hideSecret, readRemote } from '../config/read-remote.ts';
@@ -414,6 +415,10 @@ export class Flows {
       target,
       hasWayBack,
       isTargetRead: target?.clientId !== undefined && this.#isRead(parseEndpoint(flow.to).remote),
+      bridgeFilters: {
+        source: bridgeFiltersOf(flow.from, settings),
+        target: bridgeFiltersOf(flow.to, settings),
+      },
       isOneWay: isOneWay(flow, settings),
       conflicts: idConflictsOf(flow, settings),
       brokerId,

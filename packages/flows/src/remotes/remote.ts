@@ -2,7 +2,7 @@
  * The contract between a flow and a kind of remote. A target or source does not wait for a remote
  * that is down. After an error that is not `refused`, the flow closes it and opens another.
  */
-import type { PublishProperties } from '@godwit/protocol';
+import type { PublishProperties, QoS } from '@godwit/protocol';
 import type { Clock } from '@godwit/runtime';
 import type { Library } from './library-ranges.ts';
 import type { LinkSpeed } from './link-speed.ts';
@@ -77,6 +77,10 @@ export interface FlowContext {
   readonly onAccepted?: (siteId: number, retainedNumber: number) => Promise<void>;
   /** MQTT: reports that the target has connected anew by itself, perhaps to a restarted remote. */
   readonly onReconnected?: () => void;
+  /** MQTT with `bridge`: the filters of all flows that read from this remote. */
+  readonly bridgeFilters?: readonly string[] | undefined;
+  /** MQTT sources: the flow's key `qos`. */
+  readonly qos?: QoS | undefined;
   /** How often this end of the flow has failed since it was started. */
   readonly outages?: number;
   /** Sources: the place that this flow last opened at this remote, if it was another one. */
@@ -136,6 +140,8 @@ export interface SourceRecord {
   readonly topic: string;
   readonly payload: Uint8Array;
   readonly retain: boolean;
+  /** Absent unless the flow has the key `qos`. */
+  readonly qos?: QoS | undefined;
   readonly properties: PublishProperties;
   /** The time that a source's remote has stored with the record, in milliseconds since 1970. */
   readonly recordTimeMs?: number | undefined;
@@ -154,6 +160,8 @@ export interface FlowRecord extends SourceRecord {
   readonly timeMs?: number;
   /** A copy of a retained message, which is sent only if the remote has none for its place. */
   readonly isState?: boolean;
+  /** With `whenOffline`: the record is sent only on a connection that was open by this monotonic time. */
+  readonly connectedByMs?: number | undefined;
   /** The rule has written the payload as JSON on one line, so a target need not check it. */
   readonly isJson?: boolean;
   /** The fields of the payload that the rule has made of bytes, which JSON has as base64. */

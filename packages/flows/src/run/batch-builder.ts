@@ -1,6 +1,7 @@
 /** Turns queued messages into records for the target. */
-import type { PublishProperties } from '@godwit/protocol';
+import type { PublishProperties, QoS } from '@godwit/protocol';
 import type { Clock } from '@godwit/runtime';
+import type { FlowSettings } from '../config/settings.ts';
 import type { Decoded, Decoder } from '../decode/decoder.ts';
 import { wireBytesOf } from '../remotes/link-speed.ts';
 import type { FlowRecord, Position } from '../remotes/remote.ts';
@@ -48,6 +49,7 @@ export interface OutputBounds {
 
 /** The parts of a flow that outlive its connections. */
 export interface RuleParts {
+  readonly flow: FlowSettings;
   readonly rule: Rule;
   readonly throttle: Throttle;
   readonly marks: LoopMarks;
@@ -185,7 +187,9 @@ export class BatchBuilder {
   }
 
   #send(batch: Batch, message: QueuedMessage, records: readonly Sent[]): void {
-    const { rule, marks } = this.#parts;
+    const { rule, marks, flow } = this.#parts;
+    const qos = flow.qos === undefined ? undefined : (Math.min(flow.qos, message.qos) as QoS);
+    const connectedByMs = this.#connectedByMs(message, qos);
     const { topic, timeMs } = message;
     const position = this.#position;
     const list = this.isStored(position) ? batch.present : batch.records;
@@ -214,6 +218,8 @@ export class BatchBuilder {
           isJson,
           isState: message.isState,
           retain,
+          qos,
+          connectedByMs,
           properties,
           position,
           index,
@@ -233,6 +239,14 @@ export class BatchBuilder {
       return throttle.passes(message, index, throttleKey, changed);
     throttle.deleted(message.number, throttleKey);
     return !rule.isAlert || rule.replaces(message);
+  }
+
+  /** The message's arrival in monotonic time; undefined if it may wait for a connection. */
+  #connectedByMs(message: QueuedMessage, qos: QoS = message.qos): number | undefined {
+    const { flow, throttle } = this.#parts;
+    const skips = flow.whenOffline === 'skip' || (flow.whenOffline === 'skip-qos0' && qos === 0);
+    if (!skips || message.isState || isRetry(message)) return undefined;
+    return (message.held?.untilMs ?? message.steadyMs) - throttle.steadyBaseMs;
   }
 
   #secondsLeft({ properties, steadyMs, held }: QueuedMessage): number | null {

@@ -26,6 +26,8 @@ export interface FlowJob {
   readonly hasWayBack: boolean;
   /** Some flow reads from the remote that this one writes to, with the same client identifier. */
   readonly isTargetRead?: boolean;
+  /** For each end at a remote with `bridge`: the filters of all flows that read from that remote. */
+  readonly bridgeFilters?: Readonly<Record<Role, readonly string[] | undefined>>;
   /** The flow goes from remote to remote, and no chain of flows leads back to its source. */
   readonly isOneWay?: boolean;
   /** The reason for each end that must not connect, because another end has its client identifier. */

@@ -185,6 +185,7 @@ class Connector<T extends Closable> {
       line: this.#line,
       servers: this.#servers,
       credential: this.#credential,
+      bridgeFilters: job.bridgeFilters?.[role],
       outages: this.#outages,
       onLost,
       onDropped,

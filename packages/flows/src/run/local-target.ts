@@ -1,4 +1,4 @@
-/** This broker as the target of a flow. It publishes with QoS 1 and waits while there is no room. */
+/** This broker as the target of a flow. It publishes with QoS 1 by default, and waits while there is no room. */
 import { type Clock, sleep } from '@godwit/runtime';
 import type { Refusal, Target } from '../remotes/remote.ts';
 import type { FlowPort } from './flow-port.ts';
@@ -14,10 +14,10 @@ export function localTarget(port: FlowPort, clock: Clock): Target {
   return {
     async write(records) {
       const refusals: Refusal[] = [];
-      const messages = records.map(({ place, payload, retain, properties }) => ({
+      const messages = records.map(({ place, payload, qos = 1, retain, properties }) => ({
         topic: place,
         payload,
-        qos: 1 as const,
+        qos,
         retain,
         properties,
       }));

@@ -39,7 +39,13 @@ export class LoopMarks {
   /** Whether writing to `place` would put the message back where it came from. */
   isEcho(properties: PublishProperties, place: string): boolean {
     if (this.#target === null || properties.userProperties === undefined) return false;
-    return hasMark(properties, this.#originMark(this.#target, place));
+    if (!this.#job.bridgeFilters?.target)
+      return hasMark(properties, this.#originMark(this.#target, place));
+    // A bridge takes back none of its messages, not even under another topic.
+    const origin = `${this.#broker}:${this.#target}:`;
+    return properties.userProperties.some(
+      ([name, value]) => name === via && value.startsWith(origin),
+    );
   }
 
   mark(properties: PublishProperties, topic: string): PublishProperties {

@@ -3,6 +3,7 @@
  * drains that queue through the rule. The two ends connect, fail and recover on their own.
  */
 
+import type { QoS } from '@godwit/protocol';
 import { type Clock, sleep } from '@godwit/runtime';
 import { Pace } from '@godwit/runtime/internal';
 import { parseRemoteUrl } from '../config/remote-address.ts';
@@ -55,7 +56,6 @@ export function localRunner(
 
 /** The parts of a flow's target that outlive its connections. */
 interface TargetParts extends RuleParts {
-  readonly flow: FlowSettings;
   readonly evidence: Evidence;
   readonly rebirths: Rebirths | null;
 }
@@ -209,6 +209,7 @@ function runSource(run: Run, kind: RemoteKind): Promise<void> {
         kind.openSource!(remote!, place, {
           ...context,
           unreadSinceMs,
+          qos: run.job.flow.qos as QoS | undefined,
           previousPlace: await run.port.previousPlace(),
           isFirstRead: await run.port.isFirstRead(),
         });
@@ -232,7 +233,7 @@ async function enqueue(
   { port, clock }: Run,
   signal: AbortSignal,
 ): Promise<void> {
-  const messages = records.map(record => toQueued({ ...record, qos: 1 }));
+  const messages = records.map(record => toQueued({ ...record, qos: record.qos ?? 1 }));
   for (let next = 0; next < messages.length; ) {
     signal.throwIfAborted();
     const count = await port.add(messages.slice(next, next + batchMessagesMax));

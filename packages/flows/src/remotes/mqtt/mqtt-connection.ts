@@ -3,12 +3,14 @@ import { createHash } from 'node:crypto';
 import { type Client, MqttError } from '@godwit/client';
 import { createClient } from '@godwit/client/node';
 import { type QoS, ReasonCode } from '@godwit/protocol';
+import type { Clock } from '@godwit/runtime';
 import type { ByteStream } from '@godwit/transport';
-import { connectUrl } from '@godwit/transport/connect';
+import { connectUrl, type TlsClientOptions } from '@godwit/transport/connect';
 import { flowId, securedUrl } from '../connecting.ts';
 import type { FlowContext, RemoteConfig } from '../remote.ts';
 import { RemoteError, toRemoteError } from '../remote-error.ts';
 import { connectAndWatch, portProbe } from '../several-servers.ts';
+import { announceBridge, isBridge, skipUnread, triesPrivate } from './bridge-mode.ts';
 import { Pace } from './pace.ts';
 import { siteProperty } from './site-marks.ts';
 
@@ -27,6 +29,9 @@ const stateSharers = new Map<string, Set<MqttConnection>>();
 const shared = new Map<string, MqttConnection>();
 /** A flow's pace outlives its connections, as its line does. */
 const paces = new WeakMap<object, Pace>();
+
+/** The server and client identifier of each bridge whose extension was refused. It does not ask again. */
+const plainServers = new Set<string>();
 
 /** `site` is a target with `exactlyOnce`. */
 type Purpose = 'source' | 'target' | 'site';
@@ -65,6 +70,13 @@ export class MqttConnection {
   readonly client: Client;
   /** The QoS of publications and subscriptions. */
   readonly qos: QoS;
+  /** The remote has the option `bridge`. */
+  readonly isBridge: boolean;
+  /** The monotonic time at which the remote accepted the connection. */
+  readyAtMs: number = Infinity;
+  readonly #clock: Clock;
+  /** The server's key in {@link plainServers}; null unless this connection asks for the extension. */
+  readonly #askedServer: string | null;
   readonly #stateTopic: string | null;
   /** The connection's key in {@link stateSharers}. */
   readonly #stateKey: string;
@@ -104,12 +116,19 @@ export class MqttConnection {
     isSite: boolean = false,
   ) {
     const options = url.searchParams;
-    const alpn = options.get('alpn');
-    const tls = alpn === null ? remote.tls : { ...remote.tls, alpnProtocols: [alpn] };
+    const tls = tlsOf(remote, options);
+    const localAddress = options.get('localAddress') ?? undefined;
+    const expiryMs = options.has('sessionExpiry')
+      ? 1000 * Number(options.get('sessionExpiry'))
+      : 'never';
     const protocolVersion = versions[options.get('version') ?? ''] ?? 5;
     const topic = options.get('stateTopic');
     const server = new URL(securedUrl(remote, url));
     server.search = '';
+    this.isBridge = isBridge(url);
+    this.#clock = flow.clock;
+    const asked = `${url.host} ${remote.clientId}`;
+    this.#askedServer = triesPrivate(url) && !plainServers.has(asked) ? asked : null;
     this.qos = Number(options.get('qos') ?? 1) as QoS;
     // Mosquitto loses messages of MQTT 3 beyond 20 in flight.
     this.#inflightMax = Number(options.get('inflight') ?? (protocolVersion === 5 ? 65_535 : 20));
@@ -123,7 +142,13 @@ export class MqttConnection {
       clientId: clientIdOf(remote, url, flow),
       credentials: { username: remote.username, password: remote.password },
       transport: async (address, { signal }) => {
-        this.#stream = await connectUrl(address, { tls, proxy: remote.proxy, signal });
+        this.#stream = await connectUrl(address, {
+          tls,
+          proxy: remote.proxy,
+          localAddress,
+          signal,
+        });
+        if (this.#askedServer !== null) announceBridge(this.#stream);
         return this.#stream;
       },
       // Mosquitto 2.0 exceeds a lower limit when it has a backlog. `setPaused` bounds the memory.
@@ -138,9 +163,10 @@ export class MqttConnection {
       userProperties: isSite ? [[siteProperty, '1']] : undefined,
       session: {
         cleanStart: !keepsSession,
-        expiryMs: keepsSession && protocolVersion === 5 ? 'never' : undefined,
+        expiryMs: keepsSession && protocolVersion === 5 ? expiryMs : undefined,
       },
       will: topic === null ? undefined : { topic, payload: '0', qos: 1, retain: true },
+      use: this.isBridge ? [skipUnread(this.#users)] : undefined,
       reconnect: false,
       clock: flow.clock,
     });
@@ -168,10 +194,21 @@ export class MqttConnection {
 
   async #announce(): Promise<this> {
     await this.client.ready().catch(error => {
+      if (
+        this.#askedServer !== null &&
+        error.reasonCode === ReasonCode.unsupportedProtocolVersion
+      ) {
+        plainServers.add(this.#askedServer);
+        throw new RemoteError(
+          'down',
+          'the remote has no extension for bridges; connecting as a plain client',
+        );
+      }
       const isUnanswered = error.code === 'connection-lost' && error.cause === undefined;
       // The client's own text would advise an option that a flow does not have.
       throw isUnanswered ? new RemoteError('down', unansweredText) : mqttError(error);
     });
+    this.readyAtMs = this.#clock.monotonicMs();
     if (this.#stateTopic === null) return this;
     stateSharers.set(this.#stateKey, (stateSharers.get(this.#stateKey) ?? new Set()).add(this));
     void this.#publishState('1');
@@ -221,6 +258,17 @@ export class MqttConnection {
       .publish(this.#stateTopic, state, { qos: 1, retain: true, timeoutMs: 1000 })
       .catch(() => {});
   }
+}
+
+function tlsOf({ tls }: RemoteConfig, options: URLSearchParams): TlsClientOptions {
+  const [alpn, ciphers] = [options.get('alpn'), options.get('ciphers')];
+  return {
+    ...tls,
+    ...(alpn && { alpnProtocols: [alpn] }),
+    ...(ciphers && { ciphers }),
+    ...(options.get('tlsVersion') === '1.3' && { minVersion: 'TLSv1.3' }),
+    checkName: options.get('checkName') !== 'false',
+  };
 }
 
 function clientIdOf({ clientId }: RemoteConfig, url: URL, flow: FlowContext): string {

@@ -1,7 +1,8 @@
 /** Another MQTT broker as a remote. A place is a topic, or for a source a topic filter. */
+import { isIP } from 'node:net';
 import { isValidTopicName, parseTopicFilter } from '@godwit/protocol';
 import type { RemoteKind } from '../remote.ts';
-import { checkUrl, oneOf, wholeNumber } from '../url-options.ts';
+import { anyText, checkUrl, oneOf, wholeNumber } from '../url-options.ts';
 
 export const mqttKind: RemoteKind = {
   schemes: ['mqtt', 'mqtts', 'ws', 'wss'],
@@ -18,6 +19,13 @@ export const mqttKind: RemoteKind = {
       rate: wholeNumber(1, 1_000_000),
       inflight: wholeNumber(1, 65_535),
       alpn: { expected: 'the name of a protocol', accepts: value => /^[!-~]{1,255}$/.test(value) },
+      bridge: oneOf('true', 'false'),
+      tryPrivate: oneOf('true', 'false'),
+      sessionExpiry: wholeNumber(0, 0xffff_fffe),
+      localAddress: { expected: 'an IP address', accepts: value => isIP(value) !== 0 },
+      checkName: oneOf('true', 'false'),
+      tlsVersion: oneOf('1.2', '1.3'),
+      ciphers: anyText,
     }) ?? exactlyOnceFault(url.searchParams),
   fault(place, as) {
     if (as === 'source') return parseTopicFilter(place) ? null : 'expected a topic filter';

@@ -130,14 +130,15 @@ export class MqttSender {
       ({ isState }, at) => isState !== all[0].isState || (isState && at === askedTopicsMax),
     );
     const records = end === -1 || isDryRun ? all : all.slice(0, end);
-    const present = all[0].isState && !isDryRun ? await this.#retainedOf(records) : undefined;
+    const asks = all[0].isState && !isDryRun && !this.#connection!.isBridge;
+    const needless = asks ? await this.#retainedOf(records) : missedOf(records, this.#connection!);
     const sending: Sending = { answers: new Map(), isDryRun, isStopped: false };
     const largestBytes = records.reduce((most, one) => Math.max(most, wireBytesOf(one)), 0);
     const connection = this.#connection!;
     connection.uploads.set(this.#flow, largestBytes);
     await withTimeout(
       this.#flow,
-      onProgress => this.#sendInWindow(records, present, sending, onProgress),
+      onProgress => this.#sendInWindow(records, needless, sending, onProgress),
       () => connection.uploadBytes,
     ).catch((silence: Error) => {
       [sending.error, sending.isStopped] = [silence, true];
@@ -157,10 +158,10 @@ export class MqttSender {
   }
 
   /**
-   * Asks the remote for its retained messages, and returns the topics that need not be sent again.
+   * Asks the remote for its retained messages, and returns the records that need not be sent again.
    * The set is empty if the remote closes the connection instead of answering.
    */
-  async #retainedOf(records: readonly FlowRecord[]): Promise<Set<string>> {
+  async #retainedOf(records: readonly FlowRecord[]): Promise<Set<FlowRecord>> {
     const topics = records.map(({ place }) => place);
     const bytes = records.reduce((sum, record) => sum + wireBytesOf(record), 0);
     while (this.#questionHangUps < questionHangUpsMax) {
@@ -175,7 +176,7 @@ export class MqttSender {
           const message = found.get(record.place);
           return message !== undefined && !(this.#isMarking && isOutdated(message, record));
         });
-        return new Set(kept.map(({ place }) => place));
+        return new Set(kept);
       } catch (error) {
         // After a new connection, a centre would have to be asked for its position.
         if (this.#isMarking || !(error instanceof MqttError)) throw error;
@@ -186,10 +187,10 @@ export class MqttSender {
     return new Set();
   }
 
-  /** @param present the places that need no message */
+  /** @param needless the records that are done without being sent */
   async #sendInWindow(
     records: readonly FlowRecord[],
-    present: ReadonlySet<string> | undefined,
+    needless: ReadonlySet<FlowRecord>,
     sending: Sending,
     onProgress: () => void,
   ): Promise<void> {
@@ -198,7 +199,7 @@ export class MqttSender {
     const firstCount = this.#acceptedCount;
     let answered = 0;
     for (const record of records) {
-      if (present?.has(record.place)) {
+      if (needless.has(record)) {
         sending.answers.set(record, { record });
         continue;
       }
@@ -255,7 +256,7 @@ export class MqttSender {
     const { client, qos } = this.#connection!;
     const { maximumQoS } = client.server!;
     const options: PublishInit = {
-      qos: Math.min(qos, maximumQoS) as QoS,
+      qos: Math.min(record.qos ?? qos, maximumQoS) as QoS,
       retain: this.#retains(record),
     };
     if (client.protocolVersion === 5) {
@@ -274,6 +275,13 @@ export class MqttSender {
     }
     return client.publish(place, payload, options);
   }
+}
+
+/** The records that `whenOffline` skips. The last retained value of each topic is not among them. */
+function missedOf(records: readonly FlowRecord[], { readyAtMs }: MqttConnection): Set<FlowRecord> {
+  const missed = records.filter(({ connectedByMs = Infinity }) => connectedByMs < readyAtMs);
+  const states = new Map(missed.filter(one => one.retain).map(one => [one.place, one]));
+  return new Set(missed.filter(one => states.get(one.place) !== one));
 }
 
 /** Whether a centre's retained message is an earlier value from the site that now sends `record`. */

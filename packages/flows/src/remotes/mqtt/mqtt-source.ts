@@ -42,11 +42,11 @@ export async function endMqttSession(
 async function subscribe(
   connection: MqttConnection,
   filter: string,
-  { previousPlace, isFirstRead }: FlowContext,
+  { previousPlace, isFirstRead, qos = connection.qos }: FlowContext,
 ): Promise<Subscription> {
-  const { client, qos } = connection;
+  const { client, isBridge } = connection;
   // A new gateway continues the session of the old one, but lacks its retained messages.
-  const retainHandling = isFirstRead ? 0 : 1;
+  const retainHandling = isFirstRead || isBridge ? 0 : 1;
   const options: SubscribeInit =
     client.protocolVersion === 5
       ? { noLocal: !filter.startsWith('$share/'), retainAsPublished: true, retainHandling }
@@ -69,13 +69,14 @@ function sourceOf(
 ): Source {
   const buffer = new SourceBuffer<ReceivedRecord<Message>>(flow);
   const { client } = connection;
-  // MQTT 3 sets the retain flag only on the stored values that each SUBSCRIBE brings, so passing the
+  // Plain MQTT 3 sets the retain flag only on the stored values that each SUBSCRIBE brings, so passing the
   // flag on would keep those values for ever. A session that goes on has had them already.
   const hasHadRetained =
     client.server?.sessionPresent === true && flow.previousPlace === undefined && !flow.isFirstRead;
   const convert = (message: Message): ReceivedRecord<Message> | null => {
-    if (client.protocolVersion === 5 || !message.retain) return toRecord(message);
-    if (!hasHadRetained) return { ...toRecord(message), retain: false };
+    const record = toRecord(message, flow);
+    if (client.protocolVersion === 5 || connection.isBridge || !message.retain) return record;
+    if (!hasHadRetained) return { ...record, retain: false };
     message.ack();
     return null;
   };
@@ -98,7 +99,7 @@ function sourceOf(
   };
 }
 
-function toRecord(message: Message): ReceivedRecord<Message> {
+function toRecord(message: Message, flow: FlowContext): ReceivedRecord<Message> {
   const { topic, payload, retain, expiryMs } = message;
   const properties = {
     payloadFormatIndicator: message.payloadFormatIndicator,
@@ -108,5 +109,6 @@ function toRecord(message: Message): ReceivedRecord<Message> {
     correlationData: message.correlationData,
     userProperties: [...message.userProperties],
   };
-  return { topic, payload, retain, properties, message };
+  const qos = flow.qos === undefined ? undefined : message.qos;
+  return { topic, payload, qos, retain, properties, message };
 }
