@@ -32,8 +32,13 @@ type Options = ListenUrlOptions & AttachServerOptions;
 class Endpoint extends Fixture {
   broker!: EmbeddedBroker;
   port = 0;
-  /** The identifier, address and listener of the latest client that was admitted. */
-  readonly seen: { clientId?: string; remoteAddress?: string; listener?: string | undefined } = {};
+  /** The identifier, name, address and listener of the latest client that was admitted. */
+  readonly seen: {
+    clientId?: string;
+    username?: string;
+    remoteAddress?: string;
+    listener?: string | undefined;
+  } = {};
 
   async open(way: Way, options: Options): Promise<this> {
     const broker = await createBroker({
@@ -110,6 +115,7 @@ const rows: { [Name in Exclude<keyof Options, Apart>]-?: Row<Options[Name]> } = 
   ],
   requiredClientIdPrefix: ['own-', site => site.admits({ clientId: 'other' }), false],
   usernameAsClientId: [true, seen('clientId', { username: 'ada' }), 'ada'],
+  ignoreEmptyUsername: [true, seen('username', { username: '', password: 'any' }), undefined],
   mountPoint: [
     'a/',
     async site => {

@@ -1,3 +1,5 @@
+export { mapMosquittoConf } from './config/mosquitto/mosquitto-conf.ts';
+export { readMosquittoConf } from './config/mosquitto/read-conf.ts';
 export { backupStore, restoreStore } from './data/backup.ts';
 export { hasManifest } from './data/backup-manifest.ts';
 export { NotEmptyError } from './data/data-folder.ts';
@@ -18,6 +20,4 @@ export {
   type MigrationReport,
   migrateMosquitto,
 } from './mosquitto/migrate-mosquitto.ts';
-export { mapMosquittoConf } from './config/mosquitto/mosquitto-conf.ts';
 export { MosquittoDbError } from './mosquitto/mosquitto-db.ts';
-export { readMosquittoConf } from './config/mosquitto/read-conf.ts';

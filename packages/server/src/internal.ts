@@ -1,6 +1,10 @@
 /** Names for Godwit's own packages. They may change in any release. */
 export { accessWarnings } from './config/access-warnings.ts';
 export { newestDefaults, recommendedFor } from './config/defaults/recommended-defaults.ts';
+export { readConfigFrom } from './config/load-config.ts';
+export { localClientIdOf } from './config/mosquitto/map-bridges.ts';
+export { type ParsedConf, parseMosquittoConf } from './config/mosquitto/parse-conf.ts';
+export { databaseOf, hasContent } from './config/mosquitto/saved-data.ts';
 export { writeBackup } from './data/backup.ts';
 export { finishBackup } from './data/data-folder.ts';
 export { hasInstallation } from './data/installation-note.ts';
@@ -19,3 +23,4 @@ export { type Override, withOverrides } from './installation/overrides.ts';
 export { newRecoveryKey, WrongKeyError } from './installation/recovery-key.ts';
 export { rootCopiesFile } from './installation/root-copies.ts';
 export { rootCopiesText, saveInstallation } from './installation/save-installation.ts';
+export { importOnce } from './mosquitto/import-once.ts';

@@ -128,8 +128,8 @@ suite('from the package to a house', { skip, concurrency: 2 }, () => {
     await startMosquitto(machine);
     await machine.run(install);
     const page = 'guides/migrate-from-mosquitto.md';
-    assert.match(
-      await machine.follow(page, 'godwit migrate'),
+    await assert.rejects(
+      machine.follow(page, 'godwit migrate'),
       /Fix this.*mosquitto\/passwd.*chgrp/s,
     );
     await machine.run('chgrp godwit /etc/mosquitto/passwd; chmod g+r /etc/mosquitto/passwd');

@@ -12,6 +12,8 @@ export interface ConnectRules {
   readonly requiredClientIdPrefix?: string | undefined;
   /** The user name replaces the client identifier. A client without a name gets 0x87. */
   readonly usernameAsClientId?: boolean | undefined;
+  /** A client whose user name is empty or missing counts as one without a name and a password. */
+  readonly ignoreEmptyUsername?: boolean | undefined;
   /** Confines clients to the topics with this prefix, which they do not see. Hooks see it. */
   readonly mountPoint?: string | undefined;
   /**

@@ -98,6 +98,10 @@ export class ConnectHandler {
     }
     const { bytes, header, bodyStart, end } = reader;
     const packet = decodePacket(bytes, header, bodyStart, end, 5) as ConnectPacket;
+    if (!packet.username && connection.ticket.entrance.rules.ignoreEmptyUsername) {
+      packet.username = undefined;
+      packet.password = undefined;
+    }
     this.#connectsRead += 1;
     connection.connectNumber = this.#connectsRead;
     this.#copyConnectSettings(connection, packet);

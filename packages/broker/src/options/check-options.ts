@@ -154,6 +154,7 @@ export const entranceNames: readonly string[] = Object.keys({
   assignedClientIdPrefix: true,
   requiredClientIdPrefix: true,
   usernameAsClientId: true,
+  ignoreEmptyUsername: true,
   mountPoint: true,
   mountResponseTopics: true,
 } satisfies Record<keyof EntranceOptions, true>);

@@ -4,10 +4,18 @@ import { dirname, resolve } from 'node:path';
 import { rmSync } from '@godwit/runtime/held-files';
 import { ConfigError } from '@godwit/server';
 import { mapMosquittoConf, migrateMosquitto, readMosquittoConf } from '@godwit/server/data';
+import {
+  databaseOf,
+  hasContent,
+  localClientIdOf,
+  type ParsedConf,
+  parseMosquittoConf,
+} from '@godwit/server/internal';
 import { Command } from 'commander';
 import type { CliCommand } from '../cli-command.ts';
 import { ExitCode } from '../exit-code.ts';
 import { holdsData, reportText } from '../migration.ts';
+import { HostPaths } from '../mosquitto/host-paths.ts';
 import { withProgress } from '../progress.ts';
 import { loadAsUser, serviceDataDir } from '../service-user/check-as-user.ts';
 import { handOverData, writeForBroker } from '../service-user/ownership.ts';
@@ -56,23 +64,29 @@ export function migrateCommand(): CliCommand {
 }
 
 async function migrate(values: Values): Promise<number> {
-  const { db, conf, passwd, acl, config, dataDir, replace = false } = values;
+  const { conf, passwd, acl, config, dataDir, replace = false } = values;
   const hasConfig = [conf, passwd, acl].some(file => file !== undefined);
-  if (db === undefined && !hasConfig) {
+  if (values.db === undefined && !hasConfig) {
     throw new UsageError('there is nothing to take over; expected --db, --conf, --passwd or --acl');
   }
   const replacing = `--replace, which may also delete the data in ${dataDir}`;
   if (hasConfig && !replace && hasOwnSettings(config)) {
     throw new UsageError(`${config} is there already; expected a new file, or ${replacing}`);
   }
+  const paths = conf === undefined ? null : new HostPaths(conf);
+  const lines = paths === null ? [] : await readMosquittoConf(conf!, path => paths.locate(path));
+  const parsed = parseMosquittoConf(lines);
+  const db = values.db ?? (await mountedDatabase(parsed, paths, dataDir));
   const mapped = mapMosquittoConf(
-    conf === undefined ? [] : await readMosquittoConf(conf),
+    lines,
     resolve(dataDir),
     {
       passwordFile: passwd === undefined ? undefined : resolve(passwd),
       aclFile: acl === undefined ? undefined : resolve(acl),
     },
     dirname(resolve(config)),
+    // The service has its data directory whatever the configuration says.
+    db === undefined && resolve(dataDir) !== serviceDataDir,
   );
   const {
     unmapped,
@@ -84,7 +98,8 @@ async function migrate(values: Values): Promise<number> {
   } = mapped;
   const taken = secrets.find(({ path }) => !replace && existsSync(path));
   if (taken) throw new UsageError(`${taken.path} is there already; move it, or use ${replacing}`);
-  const report = (db ?? dynsec) === undefined ? null : await migrateData(dynsec, values);
+  const report =
+    (db ?? dynsec) === undefined ? null : await migrateData(dynsec, parsed, { ...values, db });
   if (hasConfig) writeForBroker(config, mapped.toml);
   for (const { path, text } of secrets) {
     rmSync(path, { force: true });
@@ -94,8 +109,10 @@ async function migrate(values: Values): Promise<number> {
     process.stdout.write(
       `${JSON.stringify({ ...report, unmapped, closed, bridgeNotes, ...((dynsec || accessNotes.length > 0) && { accessNotes }) })}\n`,
     );
-    return ExitCode.success;
+    return hasConfig ? checkResult(config, process.stderr) : ExitCode.success;
   }
+  for (const [named, found] of paths?.moved ?? [])
+    process.stdout.write(`${named} is ${found} here\n`);
   if (report !== null) process.stdout.write(reportText(report, values.verbose === true));
   if (hasConfig) {
     const end = unmapped.length > 0 ? ', see its end' : '';
@@ -105,16 +122,37 @@ async function migrate(values: Values): Promise<number> {
     for (const { file, line, text } of values.verbose ? unmapped : []) {
       process.stdout.write(`  ${file}, line ${line}: ${text}\n`);
     }
-    await loadAsUser(serviceUserOf(config), { file: config }).catch(error => {
-      if (!(error instanceof ConfigError)) throw error;
-      process.stdout.write(`Fix this before the broker can start:\n${error.message}\n`);
-    });
   }
-  return ExitCode.success;
+  return hasConfig ? checkResult(config, process.stdout) : ExitCode.success;
+}
+
+/** The `mosquitto.db` in a container's data folder, unless its import would replace data. */
+async function mountedDatabase(
+  parsed: ParsedConf,
+  paths: HostPaths | null,
+  dataDir: string,
+): Promise<string | undefined> {
+  const db = databaseOf(parsed);
+  const isMounted =
+    db !== undefined && paths?.moved.values().some(path => resolve(path) === dirname(db));
+  return isMounted && hasContent(db) && !(await holdsData(dataDir)) ? db : undefined;
+}
+
+/** @returns the exit code, which is a failure if no broker could start with the file */
+async function checkResult(file: string, output: NodeJS.WriteStream): Promise<number> {
+  try {
+    await loadAsUser(serviceUserOf(file), { file });
+    return ExitCode.success;
+  } catch (error) {
+    if (!(error instanceof ConfigError)) throw error;
+    output.write(`Fix this before the broker can start:\n${error.message}\n`);
+    return ExitCode.failure;
+  }
 }
 
 async function migrateData(
   dynsec: string | undefined,
+  { bridges }: ParsedConf,
   values: Values,
 ): ReturnType<typeof migrateMosquitto> {
   const { db, dataDir, config } = values;
@@ -123,7 +161,7 @@ async function migrateData(
     const replace = values.replace === true || !(await holdsData(dataDir));
     return await withProgress(
       `reading ${db ?? dynsec}`,
-      migrateMosquitto({ db, dynsec, dataDir, replace }),
+      migrateMosquitto({ db, dynsec, dataDir, replace, bridgeIds: bridges.map(localClientIdOf) }),
     );
   } finally {
     handOverData(dataDir, serviceUserOf(isForService ? '/etc/godwit/godwit.toml' : config));

@@ -33,6 +33,7 @@ interface Values {
   readonly host?: string;
   readonly port?: number;
   readonly config?: string;
+  readonly asMosquitto?: boolean;
   readonly set?: readonly string[];
   readonly dataDir?: string;
   readonly defaultDataDir?: string;
@@ -60,7 +61,11 @@ export function serveCommand(): CliCommand {
       `TCP port; 0 lets the system choose (default: ${port})`,
       integer(0, portMax),
     )
-    .option('-c, --config <file>', 'configuration in TOML')
+    .option('-c, --config <file>', 'configuration in TOML, or a mosquitto.conf')
+    .option(
+      '--as-mosquitto',
+      "with a mosquitto.conf: take Mosquitto's process name, user and pid_file",
+    )
     .option(
       '--set <key=value>',
       'set a configuration key, such as limits.inflightMax=20; repeatable',
@@ -96,6 +101,11 @@ function sourcesOf(values: Values): ConfigSources {
   };
 }
 
+async function load(values: Values): Promise<LoadedConfig> {
+  if (!values.asMosquitto) return readConfig(sourcesOf(values));
+  return (await import('../mosquitto/stand-in.ts')).readAsMosquitto(sourcesOf(values));
+}
+
 async function serve(values: Values): Promise<number> {
   markStarting();
   const file = values.config;
@@ -107,7 +117,7 @@ async function serve(values: Values): Promise<number> {
   });
   let exitCode: number = ExitCode.success;
   if (file === undefined && existsSync('godwit.toml')) process.stderr.write(ignoredFileText);
-  const loaded = await readConfig(sourcesOf(values));
+  const loaded = await load(values);
   const { dataDir } = loaded.config.storage;
   using _data = handingOver(dataDir);
   let log: RunningServer['log'] | undefined;
@@ -116,7 +126,7 @@ async function serve(values: Values): Promise<number> {
   );
   const hasTime = dataDir === undefined || (await waitForClock(manager, loaded));
   manager.starting('starting');
-  const server = await start(loaded, file).catch(async error => {
+  const server = await startWithData(loaded).catch(async error => {
     await manager.close();
     throw withDataAdvice(error, dataDir);
   });
@@ -190,9 +200,10 @@ function waitForClock(manager: ServiceManager, { config }: LoadedConfig): Promis
 
 function warnAtStart(
   { log }: RunningServer,
-  { config, unusedDataDir, file, recommended }: LoadedConfig,
+  { config, unusedDataDir, file, recommended, notes = [] }: LoadedConfig,
   hasTime: boolean,
 ): void {
+  for (const note of notes) log.warn(note);
   if (file !== undefined && recommended?.length)
     log.info('the recommended defaults are off; "godwit config check" lists them', { file });
   if (!hasTime)
@@ -202,6 +213,14 @@ function warnAtStart(
   if (unusedDataDir === undefined) return;
   const advice = moveDataAdvice(config.storage.dataDir!, unusedDataDir);
   log.warn('storage.dataDir is not used, because the data is elsewhere', { advice });
+}
+
+async function startWithData(loaded: LoadedConfig): ReturnType<typeof start> {
+  const { mosquitto, config, file } = loaded;
+  if (mosquitto === undefined || config.storage.dataDir === undefined) return start(loaded, file);
+  return (await import('../mosquitto/stand-in.ts')).startWithImport(loaded, () =>
+    start(loaded, file),
+  );
 }
 
 /** Starts a single broker, a cluster's node, or a node with its own log server. */

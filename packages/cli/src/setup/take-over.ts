@@ -3,7 +3,7 @@
  * are, so it can be started again.
  */
 import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs';
-import { basename, isAbsolute, join, resolve } from 'node:path';
+import { basename, isAbsolute, join } from 'node:path';
 import { shellWord } from '@godwit/runtime';
 import { rmSync } from '@godwit/runtime/held-files';
 import { whyUnreadable } from '@godwit/runtime/text-file';
@@ -13,6 +13,7 @@ import {
   migrateMosquitto,
   readMosquittoConf,
 } from '@godwit/server/data';
+import { databaseOf, localClientIdOf, parseMosquittoConf } from '@godwit/server/internal';
 import { say } from '../ctl/ctl-command.ts';
 import { holdsData, reportText } from '../migration.ts';
 import { withProgress } from '../progress.ts';
@@ -64,7 +65,7 @@ export async function takeOverMosquitto(
     disableUnit('mosquitto.service', rollback);
     stopService();
   }
-  await takeData(savedData(conf, plan), mapped.dynsecFile, plan, rollback);
+  await takeData(conf, mapped.dynsecFile, plan, rollback);
   handOverData(dataDir, user);
   return admin?.port;
 }
@@ -98,11 +99,8 @@ async function withCopies(
 /** The path of `mosquitto.db`; undefined if there is none. @throws UsageError while Mosquitto runs */
 function savedData(conf: readonly ConfLine[], { mosquittoConf }: Takeover): string | undefined {
   const settings = new Map(conf.map(settingOf));
-  const location = settings.get('persistence_location') ?? '';
-  const db = resolve(location, settings.get('persistence_file') ?? 'mosquitto.db');
-  if (
-    !/^(true|1)/.test(settings.get('persistence') ?? settings.get('retained_persistence') ?? '')
-  ) {
+  const db = databaseOf(parseMosquittoConf(conf));
+  if (db === undefined) {
     say('Mosquitto has no persistence, so there is no data to take over.');
     return undefined;
   }
@@ -114,18 +112,20 @@ function savedData(conf: readonly ConfLine[], { mosquittoConf }: Takeover): stri
 }
 
 async function takeData(
-  db: string | undefined,
+  conf: readonly ConfLine[],
   dynsec: string | undefined,
-  { dataDir }: Takeover,
+  plan: Takeover,
   rollback: Rollback,
 ): Promise<void> {
+  const [{ dataDir }, db] = [plan, savedData(conf, plan)];
   if ((db ?? dynsec) === undefined) return;
   if (await holdsData(dataDir)) {
     throw new UsageError(
       `${dataDir} already holds sessions or messages; move ${shellWord(dataDir)} away first`,
     );
   }
-  const migrating = migrateMosquitto({ db, dynsec, dataDir, replace: true });
+  const bridgeIds = parseMosquittoConf(conf).bridges.map(localClientIdOf);
+  const migrating = migrateMosquitto({ db, dynsec, bridgeIds, dataDir, replace: true });
   const report = await withProgress(`reading ${db ?? dynsec}`, migrating).catch((error: Error) => {
     if (!(error.cause instanceof MosquittoDbError)) throw error;
     throw new UsageError(

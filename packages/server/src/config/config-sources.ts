@@ -2,7 +2,7 @@
 import type { Config, ListenerConfig } from './config.ts';
 
 export interface ConfigSources {
-  /** A TOML file. */
+  /** A TOML file or a `mosquitto.conf`. */
   readonly file?: string;
   /** Variables; those that begin with `GODWIT__` count. */
   readonly environment?: Readonly<Record<string, string | undefined>>;
@@ -26,14 +26,30 @@ export interface LoadedConfig {
    * variable, or an option.
    */
   readonly places: ReadonlyMap<string, string>;
-  /** The TOML file that was read, if any. */
+  /** The file that was read, if any. */
   readonly file?: string | undefined;
   /** The configured data directory, if it is unused because `defaultDataDir` still holds data. */
   readonly unusedDataDir?: string;
   /** The values that the key `defaults` would change. Absent if it is set, or nothing is configured. */
   readonly recommended?: readonly Recommendation[];
+  /** One sentence for each part of a `mosquitto.conf` that is not in force. */
+  readonly notes?: readonly string[] | undefined;
+  /** Present if the file is a `mosquitto.conf`. */
+  readonly mosquitto?: MosquittoData;
   /** Reads the same sources once more. @throws ConfigError */
   again(): Promise<LoadedConfig>;
+}
+
+/** The data that a `mosquitto.conf` names, which `godwit serve` imports. */
+export interface MosquittoData {
+  /** The path of `mosquitto.db`, which need not exist. */
+  readonly db: string | undefined;
+  /** The file of the dynamic security plugin. */
+  readonly dynsec: string | undefined;
+  /** The client identifiers of the bridges' local sessions. */
+  readonly bridgeIds: readonly string[];
+  /** There is no persistence, so the data directory, if any, lasts only for one run. */
+  readonly isTemporary: boolean;
 }
 
 /** A value that the key `defaults` sets. */

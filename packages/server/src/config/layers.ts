@@ -53,6 +53,11 @@ export class Layers {
       this.#origins.set(key, { place: `${name}:${line}`, line });
   }
 
+  /** Makes the file as a whole the origin of all values so far. */
+  forgetLines(): void {
+    for (const key of this.#origins.keys()) this.#origins.set(key, { place: this.#file.name });
+  }
+
   /** Sets one value, creating missing parent tables and list items. */
   set(path: Path, value: unknown, place: string): void {
     let parent: unknown = this.value;

@@ -10,6 +10,7 @@ import { ConfigError } from './config-error.ts';
 import type { ConfigSources, LoadedConfig } from './config-sources.ts';
 import { applyControlCharacters } from './defaults/control-characters-default.ts';
 import { applyStartClosed } from './defaults/start-closed.ts';
+import type { ConfLine } from './mosquitto/read-conf.ts';
 
 /** @throws ConfigError listing every issue */
 export async function loadConfig(sources: ConfigSources): Promise<Config> {
@@ -17,14 +18,25 @@ export async function loadConfig(sources: ConfigSources): Promise<Config> {
 }
 
 /** Like {@link loadConfig}, but the result can also be reloaded. */
-export async function readConfig(sources: ConfigSources): Promise<LoadedConfig> {
+export function readConfig(sources: ConfigSources): Promise<LoadedConfig> {
+  return readConfigFrom(sources);
+}
+
+/** @param lines the lines of the `mosquitto.conf` in `sources.file`, for this reading only */
+export async function readConfigFrom(
+  sources: ConfigSources,
+  lines?: readonly ConfLine[],
+): Promise<LoadedConfig> {
   const { environment } = sources;
-  const given = await read(sources);
+  const given = await read(sources, lines);
   const loaded = applyControlCharacters(applyStartClosed(given, environment), environment);
   return { ...given, ...loaded, file: sources.file, again: () => readConfig(sources) };
 }
 
-async function read(sources: ConfigSources): Promise<Omit<LoadedConfig, 'again'>> {
+async function read(
+  sources: ConfigSources,
+  lines?: readonly ConfLine[],
+): Promise<Omit<LoadedConfig, 'again'>> {
   const { file, environment = {}, set = [], firstListener = {}, dataDir } = sources;
   const storage = dataDir === undefined ? {} : { dataDir };
   const hasVariables =
@@ -43,9 +55,23 @@ async function read(sources: ConfigSources): Promise<Omit<LoadedConfig, 'again'>
   }
   const [{ readSources }, text] = await Promise.all([
     import('./read-sources.ts'),
-    file === undefined ? undefined : textOf(file),
+    file === undefined || lines ? undefined : textOf(file),
   ]);
-  return readSources({ ...sources, environment, set, firstListener, storage }, text);
+  const all = { ...sources, environment, set, firstListener, storage };
+  if (file === undefined || !(lines || isMosquittoConf(file, text!))) return readSources(all, text);
+  const { toml, ...found } = await (await import('./mosquitto/live-conf.ts')).liveConf(
+    file,
+    sources,
+    lines,
+  );
+  return { ...(await readSources(all, toml, true)), ...found };
+}
+
+/** Mosquitto's lines have a name and a value without `=` between them, which TOML never has. */
+function isMosquittoConf(file: string, text: string): boolean {
+  const [firstLine] = /^[ \t]*[^\s#].*/m.exec(text) ?? [];
+  if (firstLine === undefined) return file.endsWith('mosquitto.conf');
+  return !/\.toml$/i.test(file) && /^\s*\w[\w.]*\w\s+(?![\s=]|\.\s*[\w"'])/.test(firstLine);
 }
 
 async function textOf(file: string): Promise<string> {

@@ -12,6 +12,7 @@ import { shownValue } from './shown-config.ts';
 
 /**
  * @param text the contents of `sources.file`
+ * @param isConverted `text` was made from that file, so its line numbers would mislead
  * @throws ConfigError listing every issue
  */
 export async function readSources(
@@ -24,9 +25,11 @@ export async function readSources(
     storage: { dataDir?: string };
   },
   text?: string,
+  isConverted: boolean = false,
 ): Promise<Omit<LoadedConfig, 'again'>> {
   const layers = new Layers(path => nodeAt(path)?.type === 'array');
   if (sources.file !== undefined && text !== undefined) addFile(layers, sources.file, text);
+  if (isConverted) layers.forgetLines();
   for (const name of variablesInOrder(sources.environment))
     addVariable(layers, name, sources.environment[name]!);
   for (const assignment of sources.set) addAssignment(layers, assignment);
@@ -85,7 +88,7 @@ function addFile(layers: Layers, file: string, text: string): void {
   } catch (error) {
     const firstLine = /^[ \t]*[^\s#].*/m.exec(text)?.[0] ?? '';
     if (!mosquittoLine.test(text) || /^\s*(\[|[\w.]+\s*=)/.test(firstLine)) throw error;
-    const advice = `"godwit migrate mosquitto --conf ${file} --data-dir FOLDER" converts it, and "godwit setup --mosquitto" also takes over the data`;
+    const advice = `name it mosquitto.conf to run it as it is, or convert it with "godwit migrate mosquitto --conf ${file} --data-dir FOLDER"`;
     throw new ConfigError([
       { place: file, message: `this is Mosquitto's format, not TOML; ${advice}` },
     ]);

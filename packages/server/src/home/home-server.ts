@@ -166,7 +166,12 @@ export class HomeServer {
   /** Messages about problems that the operator must fix, such as an unreadable certificate. */
   get faults(): readonly string[] {
     const { host, live, schemas } = this.#home;
-    return [...new Set(host.front.faults.values()), live.fault ?? [], schemas?.faults ?? []].flat();
+    return [
+      ...new Set(host.front.faults.values()),
+      live.fault ?? [],
+      live.loaded?.notes ?? [],
+      schemas?.faults ?? [],
+    ].flat();
   }
 
   /** Whether any listener uses the native driver. */

@@ -73,6 +73,7 @@ export class LiveConfig {
         const loaded = given ?? (await this.loaded.again());
         await this.#switchTo(loaded.config);
         this.loaded = loaded;
+        for (const note of loaded.notes ?? []) this.#front.log.warn(note);
         if (loaded.unusedDataDir !== undefined)
           this.#front.log.warn('storage.dataDir is not used, because the data is elsewhere', {
             inUse: inUse.storage.dataDir,

@@ -12,6 +12,7 @@ export function entranceOptions(listener: ListenerConfig): EntranceOptions {
     allowEmptyClientId: listener.allowEmptyClientId,
     assignedClientIdPrefix: listener.assignedClientIdPrefix,
     requiredClientIdPrefix: listener.requiredClientIdPrefix,
+    ignoreEmptyUsername: listener.ignoreEmptyUsername,
     usernameAsClientId: listener.usernameAsClientId,
     mountPoint: listener.mountPoint,
     mountResponseTopics: listener.mountResponseTopics,

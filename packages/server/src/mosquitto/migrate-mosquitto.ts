@@ -18,6 +18,8 @@ export interface MigrateOptions {
   readonly db?: string | undefined;
   /** Path of the dynamic security plugin's JSON file. */
   readonly dynsec?: string | undefined;
+  /** The client identifiers of the bridges' local sessions, which no client would ever resume. */
+  readonly bridgeIds?: readonly string[];
   readonly dataDir: string;
   /** Whether to replace existing data in `dataDir`. */
   readonly replace: boolean;
@@ -49,6 +51,7 @@ export interface MigrationReport {
 export async function migrateMosquitto(options: MigrateOptions): Promise<MigrationReport> {
   const { db: file, dataDir, replace } = options;
   const db = file === undefined ? null : parse(file, await readFile(file));
+  for (const clientId of options.bridgeIds ?? []) db?.clients.delete(clientId);
   const found = db
     ? mosquittoRecords(db, systemClock.wallMs())
     : { records: [], left: [], unpublished: [] };

@@ -1,4 +1,5 @@
 /** Turns the `topic` lines of a Mosquitto bridge into flows: one for each line and direction. */
+import { covers } from '@godwit/auth/internal';
 import type { FlowSettings } from '@godwit/flows';
 import { parseTopicFilter } from '@godwit/protocol';
 import { type Setting, SettingError } from './conf-section.ts';
@@ -36,29 +37,47 @@ export function parseBridgeTopic(setting: Setting): BridgeTopic {
   return { pattern, direction, qos: Number(qos), localPrefix, remotePrefix };
 }
 
-/** @param sendRetained the bridge keeps the retain flag, so it also sends existing retained messages */
+/** @param sending the keys that all outbound flows have */
 export function bridgeFlows(
   remote: string,
   topics: readonly BridgeTopic[],
-  sendRetained: boolean,
+  sending: Pick<FlowSettings, 'sendRetained' | 'whenOffline'>,
 ): FlowSettings[] {
   const here = (place: string): string => (place.includes(':') ? `local:${place}` : place);
   const there = (place: string): string => `${remote}:${place}`;
-  return topics.flatMap(({ pattern, direction, localPrefix, remotePrefix }, at) => {
+  return topics.flatMap(({ pattern, direction, qos, localPrefix, remotePrefix }, at) => {
     const number = topics.length === 1 ? '' : at + 1;
     const outbound = {
       name: `${remote}_out${number}`,
       from: here(localPrefix + pattern),
       to: there(remapped(pattern, localPrefix, remotePrefix)),
-      ...(sendRetained && { sendRetained }),
+      qos,
+      ...sending,
     };
     const inbound = {
       name: `${remote}_in${number}`,
       from: there(remotePrefix + pattern),
       to: here(remapped(pattern, remotePrefix, localPrefix)),
+      qos,
     };
-    return direction === 'both' ? [outbound, inbound] : direction === 'in' ? inbound : outbound;
+    const needs = (way: string): boolean =>
+      [way, 'both'].includes(direction) && !isCovered(topics, at, way);
+    return [needs('out') ? outbound : [], needs('in') ? inbound : []].flat();
   });
+}
+
+/** Whether another line carries all messages of the line `at` that go this way. Of equal lines, the first stays. */
+function isCovered(topics: readonly BridgeTopic[], at: number, way: string): boolean {
+  const includes = (wide: BridgeTopic, narrow: BridgeTopic): boolean =>
+    [way, 'both'].includes(wide.direction) &&
+    wide.localPrefix === narrow.localPrefix &&
+    wide.remotePrefix === narrow.remotePrefix &&
+    wide.qos >= narrow.qos &&
+    covers(wide.pattern.split('/'), narrow.pattern.split('/'));
+  const line = topics[at];
+  return topics.some(
+    (other, index) => includes(other, line) && (index < at || !includes(line, other)),
+  );
 }
 
 /** The place that swaps the prefix `removed` for `added`. */

@@ -34,7 +34,7 @@ suite('bridges of Mosquitto', () => {
       ...['cleansession true', 'notifications_local_only true'],
     );
     deepEqual(JSON.parse(JSON.stringify(tables.remotes?.my_cloud)), {
-      url: 'mqtts://a.example:8883,[::1]:8884?version=3.1.1&keepAlive=60&cleanSession=true&exactId=true',
+      url: 'mqtts://a.example:8883,[::1]:8884?version=3.1.1&keepAlive=60&cleanSession=true&exactId=true&bridge=true',
       clientId: 'gw',
       username: 'me',
       passwordFile: join('/etc/godwit', 'my_cloud.password'),
@@ -56,6 +56,28 @@ suite('bridges of Mosquitto', () => {
       deepEqual(tables, {});
       match(notes[0], /^bridge b is left out: a.conf, line 4: /);
     }
+  });
+
+  test('a line that another one covers gets no flow', () => {
+    const topics = ['a/b both 1', 'a/# out 1', 'a/# out 1', 'a/c out 2', 'a/d out 1 "" x/'];
+    const { flows } = mapped(
+      'connection b',
+      'address h',
+      ...topics.map(one => `topic ${one}`),
+    ).tables;
+    deepEqual(
+      flows!.map(({ name }) => name),
+      ['b_in1', 'b_out2', 'b_out4', 'b_out5'],
+    );
+  });
+
+  test('only bridges whose brokers echo can form a loop, and the later one is left out', () => {
+    const two = (line: string): MappedBridges =>
+      mapped(
+        ...['a', 'b'].map(name => `connection ${name}\naddress ${name}\ntopic # both\n${line}`),
+      );
+    deepEqual(two('').notes, []);
+    match(two('try_private false').notes.join(), /^bridge b is left out: .* circle/);
   });
 
   test('names become valid and stay different', () => {

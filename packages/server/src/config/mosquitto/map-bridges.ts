@@ -10,8 +10,10 @@ import {
   type FlowsSettings,
   type RemoteSettings,
 } from '@godwit/flows';
-import { type BridgeTopic, bridgeFlows, parseBridgeTopic } from './bridge-topics.ts';
+import { flowsMax } from '@godwit/flows/keys';
+import { bridgeFlows, parseBridgeTopic } from './bridge-topics.ts';
 import { type ConfSection, SettingError } from './conf-section.ts';
+import { joinedCiphers } from './map-listener.ts';
 
 /** A file that the configuration names, to be written so that only its owner can read it. */
 export interface SecretFile {
@@ -30,7 +32,6 @@ interface Bridge {
   readonly remote: RemoteSettings;
   readonly flows: readonly FlowSettings[];
   readonly secret: SecretFile | undefined;
-  readonly notes: readonly string[];
 }
 
 const versions: Readonly<Record<string, string>> = {
@@ -39,8 +40,15 @@ const versions: Readonly<Record<string, string>> = {
   mqttv50: '5',
 };
 
-/** @param folder where password files are to be written */
-export function mapBridges(sections: readonly ConfSection[], folder: string): MappedBridges {
+/**
+ * @param folder where password files are to be written; null leaves the passwords in the tables
+ * @param queuesQos0 the value of `queue_qos0_messages`
+ */
+export function mapBridges(
+  sections: readonly ConfSection[],
+  folder: string | null,
+  queuesQos0: boolean = false,
+): MappedBridges {
   const remotes: Record<string, RemoteSettings> = {};
   const flows: FlowSettings[] = [];
   const secrets: SecretFile[] = [];
@@ -49,11 +57,23 @@ export function mapBridges(sections: readonly ConfSection[], folder: string): Ma
     const [label] = section.settings[0].value.split(/\s/);
     const name = freeName(label, ['local', ...Object.keys(remotes)]);
     try {
-      const bridge = mapBridge(section, name, folder);
+      const bridge = mapBridge(section, name, folder, queuesQos0);
+      const all = {
+        remotes: { ...remotes, [name]: bridge.remote },
+        flows: [...flows, ...bridge.flows],
+      };
+      const fault =
+        all.flows.length > flowsMax
+          ? `all bridges together may have ${flowsMax} topic lines, and "both" counts twice`
+          : checkFlows(all).at(0)?.message;
+      if (fault !== undefined) section.reject('connection', `cannot be used: ${fault}`);
       remotes[name] = bridge.remote;
       flows.push(...bridge.flows);
-      if (bridge.secret !== undefined) secrets.push(bridge.secret);
-      notes.push(...bridge.notes.map(note => `bridge ${label} ${note}`));
+      if (bridge.secret === undefined) continue;
+      secrets.push(bridge.secret);
+      notes.push(
+        `bridge ${label} has its password in ${bridge.secret.path}; let the broker's user read it`,
+      );
     } catch (error) {
       if (!(error instanceof SettingError)) throw error;
       section.migrated.clear();
@@ -72,53 +92,56 @@ function freeName(label: string, taken: readonly string[]): string {
   return name;
 }
 
-function mapBridge(section: ConfSection, name: string, folder: string): Bridge {
-  const label = section.word('connection');
+/** The identifier of the session that Mosquitto keeps for a bridge's own side. */
+export function localClientIdOf(section: ConfSection): string {
+  return section.find('local_clientid')?.value ?? `local.${clientIdOf(section)}`;
+}
+
+function clientIdOf(section: ConfSection): string {
+  const [label] = section.settings[0].value.split(/\s/);
+  return section.find('remote_clientid', 'clientid')?.value ?? `${hostname()}.${label}`;
+}
+
+function mapBridge(
+  section: ConfSection,
+  name: string,
+  folder: string | null,
+  queuesQos0: boolean,
+): Bridge {
+  section.word('connection');
   if (section.all('topic').length === 0) section.reject('connection', 'has no topic');
   const topics = section.settings.filter(setting => setting.name === 'topic').map(parseBridgeTopic);
-  const flows = bridgeFlows(name, topics, section.flag('bridge_outgoing_retain') !== false);
+  const isClean = section.flag('local_cleansession') ?? section.flag('cleansession');
+  const flows = bridgeFlows(name, topics, {
+    ...(section.flag('bridge_outgoing_retain') !== false && { sendRetained: true }),
+    ...((isClean || !queuesQos0) && { whenOffline: isClean ? 'skip' : 'skip-qos0' }),
+  });
   const either = (key: string): string | undefined =>
     section.text(`remote_${key}`) ?? section.text(key);
-  const clientId = either('clientid') ?? `${hostname()}.${label}`;
+  const clientId = either('clientid') ?? clientIdOf(section);
   const password = either('password');
   const secret =
-    password === undefined
+    password === undefined || folder === null
       ? undefined
       : { path: join(folder, `${name}.password`), text: `${password}\n` };
   const ownTopic = section.text('notification_topic') ?? `$SYS/broker/connection/${clientId}/state`;
   const stateTopic = section.flag('notifications') === false ? undefined : ownTopic;
   const { server, ...tls } = serverOf(section);
-  const options = optionsOf(section, topics, stateTopic);
-  const notes: string[] = [];
-  options.set('exactId', 'true');
-  const alpn = section.text('bridge_alpn');
-  if (alpn !== undefined && server.startsWith('mqtts:')) options.set('alpn', alpn);
-  const url = (): string =>
-    `${server}?${options}`.replace(/%2[4F]/g, code => decodeURIComponent(code));
-  const faultOf = (): string | undefined =>
-    checkFlows({ remotes: { [name]: { url: url(), stateTopic } }, flows }).at(0)?.message;
-  // Mosquitto's own extension of MQTT 3 prevents loops and keeps the retain flag. MQTT 5 does both.
-  const usesExtension =
-    section.flag('try_private') !== false && topics.some(({ direction }) => direction !== 'out');
-  const needsFive =
-    faultOf() !== undefined || (usesExtension && !section.find('bridge_protocol_version'));
-  if (needsFive && options.get('version') !== '5') {
-    options.set('version', '5');
-    notes.push('now uses MQTT 5, which prevents loops and keeps retain flags');
-  }
-  const fault = faultOf();
-  if (fault !== undefined) section.reject('connection', `cannot be used: ${fault}`);
-  if (secret !== undefined)
-    notes.push(`has its password in ${secret.path}; let the broker's user read it`);
+  const options = Object.entries({
+    ...optionsOf(section, stateTopic),
+    ...(server.startsWith('mqtts:') && tlsOptionsOf(section)),
+  }).filter((option): option is [string, string] => typeof option[1] === 'string');
   const remote = {
-    url: url(),
+    url: `${server}?${new URLSearchParams(options)}`.replace(/%2[4F]/g, code =>
+      decodeURIComponent(code),
+    ),
     clientId,
     username: either('username'),
-    passwordFile: secret?.path,
+    ...(secret ? { passwordFile: secret.path } : { password }),
     ...tls,
     stateTopic,
   };
-  return { remote, flows, secret, notes };
+  return { remote, flows, secret };
 }
 
 function serverOf(
@@ -150,27 +173,32 @@ function serverOf(
   return { server: `mqtt${isTls ? 's' : ''}://${hosts.join(',')}`, ca, cert, key };
 }
 
-function optionsOf(
-  section: ConfSection,
-  topics: readonly BridgeTopic[],
-  stateTopic: string | undefined,
-): URLSearchParams {
+/** The options of a remote's URL. Those that are no text are left out. */
+type Options = Record<string, string | false | undefined>;
+
+function optionsOf(section: ConfSection, stateTopic: string | undefined): Options {
   const version = section.word('bridge_protocol_version', Object.keys(versions)) ?? 'mqttv311';
-  const keepAlive = Math.max(5, section.integer('keepalive_interval') ?? 60);
-  const options = new URLSearchParams({ version: versions[version], keepAlive: `${keepAlive}` });
-  const qos = Math.max(...topics.map(topic => topic.qos));
-  if (qos !== 1) options.set('qos', `${qos}`);
-  if (section.flag('cleansession')) options.set('cleanSession', 'true');
-  if (section.flag('bridge_outgoing_retain') === false) options.set('retain', 'false');
-  if (!section.flag('notifications_local_only') && stateTopic)
-    options.set('stateTopic', stateTopic);
-  // These values say what flows do anyway.
-  for (const [name, value] of [
-    ['start_type', 'automatic'],
-    ['round_robin', 'false'],
-    ['bridge_insecure', 'false'],
-  ]) {
-    if (section.find(name)?.value.startsWith(value)) section.all(name);
-  }
-  return options;
+  const expiry = section.integer('bridge_session_expiry_interval') ?? 0;
+  return {
+    version: versions[version],
+    keepAlive: `${Math.max(5, section.integer('keepalive_interval') ?? 60)}`,
+    cleanSession: section.flag('cleansession') && 'true',
+    sessionExpiry: version === 'mqttv50' && expiry < 0xffff_ffff && `${expiry}`,
+    retain: section.flag('bridge_outgoing_retain') === false && 'false',
+    stateTopic: !section.flag('notifications_local_only') && stateTopic,
+    localAddress: section.word('bridge_bind_address'),
+    exactId: 'true',
+    bridge: 'true',
+    tryPrivate: section.flag('try_private') === false && 'false',
+  };
+}
+
+function tlsOptionsOf(section: ConfSection): Options {
+  const [ciphers, suites] = [section.word('bridge_ciphers'), section.word('bridge_ciphers_tls1.3')];
+  return {
+    alpn: section.text('bridge_alpn'),
+    checkName: section.flag('bridge_insecure') && 'false',
+    tlsVersion: section.word('bridge_tls_version') === 'tlsv1.3' && '1.3',
+    ciphers: joinedCiphers(ciphers, suites),
+  };
 }

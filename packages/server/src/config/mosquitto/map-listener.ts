@@ -31,6 +31,9 @@ export interface ListenerSections {
 const defaultPort = 1883;
 const plugin = 'loads a plugin that may decide about access; set up [[authenticators]] and [acl]';
 
+/** The plugins of Mosquitto 2.1 that decide nothing about access. */
+const harmlessPlugin = /^\S*mosquitto_(persist_sqlite|sparkplug_aware)\.(so|dll|dylib)(\s|$)/;
+
 /** Settings that protect a listener and have no equivalent. */
 const unsupported: Readonly<Record<string, string>> = {
   plugin,
@@ -48,7 +51,10 @@ export function mapListener(sections: ListenerSections): MappedListener {
   const dynsecFile = dynsecFileOf(sections);
   for (const section of [own, security, global]) {
     const found = section.settings.findLast(
-      one => Object.hasOwn(unsupported, one.name) && !(dynsecFile && isDynsec(one)),
+      one =>
+        Object.hasOwn(unsupported, one.name) &&
+        !(dynsecFile && isDynsec(one)) &&
+        !harmlessPlugin.test(one.value),
     );
     if (found === undefined) continue;
     const why = unsupported[found.name];
@@ -176,8 +182,16 @@ function tlsKeys(own: ConfSection): Keys | undefined {
     // Without require_certificate Mosquitto asks for no certificate, whatever cafile says.
     ...(isRequired && { ca, caFolder, ...(crl && { crl: [crl] }), requireClientCert: true }),
     minVersion: version === 'tlsv1.3' ? 'TLSv1.3' : undefined,
-    ciphers: suites === undefined ? ciphers : `${ciphers ?? 'HIGH:!aNULL'}:${suites}`,
+    ciphers: joinedCiphers(ciphers, suites),
   };
+}
+
+/** Node takes the ciphers of TLS 1.2 and the suites of TLS 1.3 in one list. */
+export function joinedCiphers(
+  ciphers: string | undefined,
+  suites: string | undefined,
+): string | undefined {
+  return suites === undefined ? ciphers : `${ciphers ?? 'HIGH:!aNULL'}:${suites}`;
 }
 
 function certificateAuthenticator(own: ConfSection, tls: Keys): MappedListener['authenticator'] {

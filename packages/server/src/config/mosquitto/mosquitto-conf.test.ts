@@ -23,10 +23,28 @@ suite('mapMosquittoConf', () => {
       auth: { allowAnonymous: 'loopback' },
       acl: { store: 'users' },
       storage: { dataDir: '/data' },
-      presence: {},
       sys: { intervalSeconds: 10 },
       defaults: '0.6',
     });
+  });
+
+  test('presence is on only where no anonymous client could read it', () => {
+    const lines = [
+      '',
+      'allow_anonymous true',
+      'allow_anonymous true\nacl_file /a',
+      'retain_available false',
+    ];
+    assert.deepEqual(
+      lines.map(line => 'presence' in mapped('listener 1', line)),
+      [true, false, true, false],
+    );
+  });
+
+  test('persistence false leaves out the data directory, or else is listed', () => {
+    const lines = confLines('a.conf', 'persistence false');
+    assert.doesNotMatch(mapMosquittoConf(lines, '/data', {}, '/', true).toml, /stor|persistence/);
+    assert.deepEqual(mapMosquittoConf(lines, '/data', {}).unmapped, lines);
   });
 
   test('memory_limit sets no budget, and a comment names the key for one', () => {
@@ -205,7 +223,7 @@ suite('mapMosquittoConf', () => {
 
   test('a setting without equivalent becomes a comment, without secrets', () => {
     const { toml, unmapped } = map(
-      'persistence true\nlog_type \u0007\nmax_packet_size big\npassword hush',
+      'persistence true\nlog_dest \u0007\nmax_packet_size big\npassword hush',
     );
     assert.deepEqual(
       unmapped.map(({ line }) => line),

@@ -3,13 +3,16 @@
  * becomes a comment. If it protects a listener, that listener is left out, never opened.
  */
 import { dirname } from 'node:path';
+import type { FlowsSettings } from '@godwit/flows';
 import { stringify } from 'smol-toml';
 import { newestDefaults } from '../defaults/recommended-defaults.ts';
 import { doubtsAbout } from '../files/security-files.ts';
+import { accessTables } from './access-tables.ts';
 import { type ConfSection, type Setting, SettingError } from './conf-section.ts';
 import { mapBridges, type SecretFile } from './map-bridges.ts';
 import { mapLimits } from './map-limits.ts';
 import { type MappedListener, mapListener } from './map-listener.ts';
+import { isNeedless } from './needless-settings.ts';
 import { type ParsedConf, parseMosquittoConf } from './parse-conf.ts';
 import type { ConfLine } from './read-conf.ts';
 import { scopeOf } from './setting-scopes.ts';
@@ -36,12 +39,22 @@ export interface SecurityFiles {
   readonly aclFile?: string | undefined;
 }
 
-/** Settings about Mosquitto's own process and files, which need no equivalent. */
-const irrelevant = [
-  ...['persistence', 'persistence_file', 'persistence_location', 'retained_persistence'],
-  ...['autosave_interval', 'autosave_on_changes', 'pid_file', 'user', 'set_tcp_nodelay'],
-  ...['connection_messages', 'log_timestamp', 'log_timestamp_format'],
-];
+export interface ConversionOptions {
+  readonly dataDir: string;
+  /** If false, only bridges and dynamic security get `dataDir`, because they cannot do without. */
+  readonly keepsData: boolean;
+  readonly files?: SecurityFiles;
+  /** Where the password files of bridges are to be; null if the result is run and never written. */
+  readonly secretsFolder: string | null;
+}
+
+export interface Conversion extends Required<Omit<MappedConf, 'toml' | 'dynsecFile'>> {
+  readonly dynsecFile: string | undefined;
+  readonly tables: FlowsSettings & { readonly storage?: object };
+  readonly hasListener: boolean;
+  /** The sentences of `accessNotes` about listeners whose clients may do less than before. */
+  readonly bound: readonly string[];
+}
 
 const memoryRemark = [
   'memory_limit bounds only the heap of Mosquitto, so its value would be too small here.',
@@ -63,26 +76,59 @@ const opensDefault = [
  * @param dataDir what `storage.dataDir` is to be
  * @param files instead of those that `conf` names
  * @param secretsFolder where the password files of bridges are to be
+ * @param mayForget `persistence false` leaves out the data directory, unless something else needs it
  */
 export function mapMosquittoConf(
   conf: readonly ConfLine[],
   dataDir: string,
   files: SecurityFiles,
   secretsFolder: string = dirname(dataDir),
+  mayForget: boolean = false,
 ): MappedConf {
   const parsed = parseMosquittoConf(conf);
+  const persistence = parsed.global.find('persistence', 'retained_persistence');
+  const isOff = /^(false|0)/.test(persistence?.value ?? '');
+  const options = { dataDir, keepsData: !(isOff && mayForget), files, secretsFolder };
+  const { tables, bound, hasListener: _, ...mapped } = convertConf(parsed, options);
+  const unmapped = [
+    ...mapped.unmapped,
+    ...(isOff && tables.storage ? [shownLine(persistence!)] : []),
+  ];
+  const lines = unmapped.map(({ file, line, text }) => `${file}, line ${line}: ${text}`);
+  if (unmapped.some(({ text }) => text.startsWith('memory_limit'))) lines.push(...memoryRemark);
+  const parts = [
+    comment('Closed', mapped.closed),
+    comment('Narrower', bound),
+    comment('Bridges', mapped.bridgeNotes),
+    stringify(tables).trim(),
+    comment('Without equivalent', lines),
+  ];
+  return { ...mapped, unmapped, toml: `${parts.filter(part => part !== '').join('\n\n')}\n` };
+}
+
+export function convertConf(parsed: ParsedConf, options: ConversionOptions): Conversion {
+  const { dataDir, keepsData, files = {}, secretsFolder } = options;
+  const isLive = secretsFolder === null;
   const { global, defaultListener, listeners, bridges } = parsed;
   const { open, closed, bound } = mapListeners(parsed);
   const limits = mapLimits(global, [...open.keys()]);
   const hasNoRetain = /^(false|0)/.test(global.all('retain_available').at(-1) ?? '');
   const queueQos0 = /^(true|1)/.test(global.all('queue_qos0_messages').at(-1) ?? '');
-  const { tables: flowTables, notes: bridgeNotes, secrets } = mapBridges(bridges, secretsFolder);
+  const {
+    tables: flowTables,
+    notes: bridgeNotes,
+    secrets,
+  } = mapBridges(bridges, secretsFolder, queueQos0);
   const { checked, doubts } = withCheckedFiles(withFiles([...open.values()], files));
+  const dynsecFile = open.values().find(one => one.dynsecFile)?.dynsecFile;
+  // The records of presence have user names and addresses, which Mosquitto shows to no client.
+  const isGuarded = checked.every(one => one.allowAnonymous === 'never' || one.aclFile);
   const tables = {
-    defaults: newestDefaults,
-    ...accessTables(checked),
-    storage: { dataDir },
-    presence: {},
+    // An upgrade must not change a broker that runs the file as it is.
+    defaults: isLive ? '0.6' : newestDefaults,
+    ...accessTables(checked, { keepsData, isLive }),
+    ...((keepsData || flowTables.flows || dynsecFile) && { storage: { dataDir } }),
+    ...(isGuarded && !isLive && !hasNoRetain && { presence: {} }),
     ...(queueQos0 && { delivery: { queueQos0 } }),
     ...(hasNoRetain && { features: { retain: false } }),
     ...(Object.keys(limits).length > 0 && { limits }),
@@ -91,26 +137,15 @@ export function mapMosquittoConf(
   };
   const sections = [global, defaultListener, ...listeners, ...bridges];
   const unmapped = parsed.settings
-    .filter(
-      one => !irrelevant.includes(one.name) && !sections.some(({ migrated }) => migrated.has(one)),
-    )
+    .filter(one => !isNeedless(one) && !sections.some(({ migrated }) => migrated.has(one)))
     .map(shownLine);
-  const dynsecFile = open.values().find(one => one.dynsecFile)?.dynsecFile;
   if (dynsecFile !== undefined && (files.passwordFile ?? files.aclFile) !== undefined) {
     throw new Error('a password or ACL file cannot be migrated beside the dynamic security plugin');
   }
-  const lines = unmapped.map(({ file, line, text }) => `${file}, line ${line}: ${text}`);
-  if (global.find('memory_limit') !== undefined) lines.push(...memoryRemark);
-  const parts = [
-    comment('Closed', closed),
-    comment('Narrower', bound),
-    comment('Bridges', bridgeNotes),
-    stringify(tables).trim(),
-    comment('Without equivalent', lines),
-  ];
-  const toml = `${parts.filter(part => part !== '').join('\n\n')}\n`;
   return {
-    toml,
+    tables,
+    hasListener: open.size > 0,
+    bound,
     unmapped,
     closed,
     bridgeNotes,
@@ -213,58 +248,6 @@ function withCheckedFiles(listeners: readonly MappedListener[]): {
     return { ...one, authenticator: { ...authenticator, skipInvalidLines: true } };
   });
   return { checked, doubts: [...doubts] };
-}
-
-/** Writes a setting once if all listeners share it, and for each listener by name otherwise. */
-function accessTables(mapped: readonly MappedListener[]): object {
-  const all = mapped.flatMap(one => one.tables.map(table => ({ ...one, table })));
-  const names = all.map(({ table }, at) => {
-    const { type, port = 'socket' } = table;
-    const isUnique = all.filter(other => other.table.port === table.port).length === 1;
-    return isUnique ? `${type}-${port}` : `${type}-${port}-${at + 1}`;
-  });
-  const differs = (key: keyof MappedListener): boolean =>
-    new Set(all.map(one => JSON.stringify(one[key]))).size > 1;
-  const isNamed = differs('allowAnonymous') || differs('aclFile') || differs('authenticator');
-  const guarded = all.filter(one => one.authenticator !== undefined);
-  const groups = Map.groupBy(guarded, one => JSON.stringify(one.authenticator));
-  const authenticators = Array.from(groups.values(), group => ({
-    ...group[0].authenticator,
-    ...(differs('authenticator') && { listeners: group.map(one => names[all.indexOf(one)]) }),
-  }));
-  const first = all.at(0);
-  const withRuleSets = all.filter(one => one.dynsecFile !== undefined);
-  // New users are stored, and may connect wherever a password file lets users in.
-  const withPasswords = names.filter((_, at) => all[at].authenticator?.type === 'password');
-  if (withPasswords.length > 0 && withRuleSets.length === 0) {
-    authenticators.push({
-      type: 'store',
-      ...(withPasswords.length < all.length && { listeners: withPasswords }),
-    });
-  }
-  // A listener without the plugin stays unrestricted, unless anonymous clients need the rule sets.
-  const bindsAll =
-    !differs('dynsecFile') || withRuleSets.some(one => one.allowAnonymous !== 'never');
-  return {
-    // An empty list stops the start; without the key, the default listener would open.
-    listeners: all.map(({ table, allowAnonymous, aclFile }, at) => ({
-      ...(isNamed && { name: names[at] }),
-      ...table,
-      ...(differs('allowAnonymous') && { allowAnonymous }),
-      ...(differs('aclFile') && { mosquittoAclFile: aclFile }),
-    })),
-    auth: {
-      allowAnonymous: first && !differs('allowAnonymous') ? first.allowAnonymous : 'never',
-      // In Mosquitto a client identifier belongs to no user.
-      ...(guarded.length > 0 && { sessionTakeover: 'any-user' }),
-    },
-    ...(guarded.length > 0 && { authenticators }),
-    acl: {
-      ...(first?.aclFile && !differs('aclFile') && { mosquittoFile: first.aclFile }),
-      // With "users", the users that Mosquitto had keep their rights.
-      store: (withRuleSets.length > 0 && bindsAll) || 'users',
-    },
-  };
 }
 
 function shownLine({ name, source: { file, line, text } }: Setting): ConfLine {

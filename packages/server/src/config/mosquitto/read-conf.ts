@@ -13,14 +13,29 @@ export interface ConfLine {
   readonly isIncluded?: boolean;
 }
 
+/** The name of a setting with the blanks after it, and its path without a comment. */
+const pathSetting =
+  /^((?:include_dir|persistence_location|\w*(?:password|acl|config)_file|(?:bridge_)?(?:ca|cert|key|crl)(?:file|path))\s+)(.+?)(?=\s+#|$)/;
+
 export function confLines(file: string, text: string): ConfLine[] {
   return text.split(/\r\n?|\n/).map((line, at) => ({ file, line: at + 1, text: line.trim() }));
 }
 
-/** Includes do not nest, as in Mosquitto. Rejects if a file is unreadable. */
-export async function readMosquittoConf(path: string): Promise<ConfLine[]> {
+/**
+ * Includes do not nest, as in Mosquitto. Rejects if a file is unreadable.
+ * @param locate gives the place on this machine of each file or folder that a line names
+ */
+export async function readMosquittoConf(
+  path: string,
+  locate: (path: string) => string = same => same,
+): Promise<ConfLine[]> {
+  const linesOf = async (file: string): Promise<ConfLine[]> =>
+    confLines(basename(file), await textOf(file)).map(line => ({
+      ...line,
+      text: line.text.replace(pathSetting, (_, name, value) => name + locate(value)),
+    }));
   const lines: ConfLine[] = [];
-  for (const line of confLines(basename(path), await textOf(path))) {
+  for (const line of await linesOf(path)) {
     const [, folder] = /^include_dir\s+(.+?)(?:\s+#.*)?$/.exec(line.text) ?? [];
     if (folder === undefined) lines.push(line);
     else {
@@ -28,7 +43,7 @@ export async function readMosquittoConf(path: string): Promise<ConfLine[]> {
         throw new Error(`${line.file}:${line.line}: ${folder} ${whyUnreadable(cause)}`, { cause });
       });
       for (const name of names.filter(one => /.\.conf$/.test(one)).sort(inIncludeOrder)) {
-        const included = confLines(name, await textOf(join(folder, name)));
+        const included = await linesOf(join(folder, name));
         lines.push(...included.map(one => ({ ...one, isIncluded: true })));
       }
     }

@@ -174,6 +174,10 @@ export const listenerKeys: Keys<GivenListener, ListenerType> = {
       'Adds the mount point to each Response Topic from a client, and removes it from each one to ' +
       'a client. Default: false.',
   },
+  ignoreEmptyUsername: {
+    type: boolean,
+    help: 'A client whose user name is empty or missing is anonymous, whatever its password, as in Mosquitto. Default: false.',
+  },
   usernameAsClientId: {
     type: boolean,
     help: 'The user name replaces the client identifier; a client without a name gets 0x87.',

@@ -1,0 +1,62 @@
+/** The parts of `godwit serve` that only a `mosquitto.conf` needs: Mosquitto's process, and its data. */
+import { writeFileSync } from 'node:fs';
+import { userInfo } from 'node:os';
+import { rmSync } from '@godwit/runtime/held-files';
+import type { ConfigSources, LoadedConfig } from '@godwit/server';
+import { readMosquittoConf } from '@godwit/server/data';
+import { importOnce, parseMosquittoConf, readConfigFrom } from '@godwit/server/internal';
+import type { RunningServer } from '@godwit/server/threads';
+import { reportText } from '../migration.ts';
+import { UsageError } from '../usage-error.ts';
+
+/** Takes Mosquitto's process name, user and `pid_file`. Like Mosquitto, it first reads the file as root. */
+export async function readAsMosquitto(sources: ConfigSources): Promise<LoadedConfig> {
+  if (sources.file === undefined)
+    throw new UsageError('--as-mosquitto needs -c with a mosquitto.conf');
+  const lines = await readMosquittoConf(sources.file);
+  const { global } = parseMosquittoConf(lines);
+  process.title = 'mosquitto';
+  if (process.geteuid?.() === 0) leaveRoot(global.word('user') ?? 'mosquitto');
+  const pidFile = global.path('pid_file');
+  if (pidFile !== undefined) writeFileSync(pidFile, `${process.pid}`);
+  return readConfigFrom(sources, lines);
+}
+
+/** The variables `PUID` and `PGID` come before the user's name, as in Mosquitto 2.1. */
+function leaveRoot(name: string): void {
+  process.seteuid!(name);
+  const user = userInfo();
+  process.seteuid!(0);
+  const [uid = user.uid, gid = user.gid] = ['PUID', 'PGID'].map(variable => {
+    const text = process.env[variable];
+    if (text && !/^\d+$/.test(text))
+      throw new UsageError(`${variable} is "${text}"; expected a number`);
+    return text ? Number(text) : undefined;
+  });
+  process.setgroups!([gid]);
+  process.setgid!(gid);
+  process.setuid!(uid);
+}
+
+/** Imports Mosquitto's data if that is still due, and then calls `start`. */
+export async function startWithImport<T extends RunningServer>(
+  { config, mosquitto }: LoadedConfig,
+  start: () => Promise<T>,
+): Promise<T> {
+  const dataDir = config.storage.dataDir!;
+  if (config.cluster !== undefined) {
+    throw new UsageError(
+      'a cluster cannot run a mosquitto.conf; convert it with "godwit migrate mosquitto"',
+    );
+  }
+  const imported = await importOnce(dataDir, mosquitto!);
+  if (mosquitto!.isTemporary)
+    process.once('exit', () => rmSync(dataDir, { recursive: true, force: true }));
+  const server = await start().catch(async error => {
+    await imported?.undo();
+    throw error;
+  });
+  const lines = imported === null ? [] : reportText(imported.report, false).split('\n');
+  for (const line of lines.filter(Boolean)) server.log.info(line);
+  return server;
+}

@@ -1,0 +1,83 @@
+import { deepEqual, equal, match, notEqual, rejects } from 'node:assert/strict';
+import { after, suite, test } from 'node:test';
+import { Fixture } from '@godwit/testkit/fixture';
+import type { ConfigSources, LoadedConfig } from '../config-sources.ts';
+import { readConfig } from '../load-config.ts';
+
+suite('a mosquitto.conf as the configuration', () => {
+  const site = new Fixture({ after });
+  const read = (
+    text: string,
+    sources: ConfigSources = {},
+    name = 'mosquitto.conf',
+  ): Promise<LoadedConfig> => readConfig({ file: site.write(name, text), ...sources });
+  const bridge = 'connection b\naddress 127.0.0.1\n';
+
+  test('is known by its first setting, and TOML stays TOML under any name', async () => {
+    for (const [name, text, isMosquitto] of [
+      ['a.cfg', '\ufeff# mine\r\n  listener\t1883\r\n', true],
+      ['a.cfg', 'persistence_location ./data', true],
+      ['mosquitto.conf', '# only comments', true],
+      ['godwit.conf', '# only comments', false],
+      ['mosquitto.conf', 'defaults  = "0.6"', false],
+      ['a.conf', 'log . level = "warn"', false],
+    ] as const)
+      equal('mosquitto' in (await read(text, {}, name)), isMosquitto, text);
+  });
+
+  test('persistence decides about the data directory, unless another source names one', async () => {
+    const on = 'persistence true\npersistence_location @/';
+    const own = site.path('own');
+    const cases: [string, ConfigSources, string | undefined][] = [
+      ['persistence false', {}, undefined],
+      [`${on}\npersistence_file a.db`, {}, site.path('a.db.godwit')],
+      [
+        'persistence_location @/\nplugin /mosquitto_persist_sqlite.so',
+        {},
+        site.path('mosquitto.db.godwit'),
+      ],
+      [
+        'persistence 1',
+        { environment: { MOSQUITTO_PERSISTENCE_LOCATION: site.folder } },
+        site.path('mosquitto.db.godwit'),
+      ],
+      [on, { dataDir: own }, own],
+      ['port 1', { set: [`storage.dataDir=${own}`] }, own],
+      ['port 1', { environment: { GODWIT__STORAGE__DATA_DIR: own } }, own],
+      ['port 1', { defaultDataDir: own }, own],
+    ];
+    for (const [text, sources, expected] of cases) {
+      const { config, mosquitto } = await read(text, sources);
+      deepEqual(
+        [config.storage.dataDir, mosquitto!.isTemporary],
+        [expected, expected === undefined],
+      );
+    }
+    match((await read(`${on}missing`)).notes!.join(), /^persistence is off, because .*missing/);
+  });
+
+  test('only lines that a client could notice get a note, without their secrets', async () => {
+    const { notes } = await read(
+      'log_dest stdout\nlog_type all\nupgrade_outgoing_qos false\nauth_opt_key s3cret',
+    );
+    deepEqual(notes, ['mosquitto.conf, line 4: "auth_opt_key (hidden)" has no effect in Godwit']);
+  });
+
+  test('errors name the file, and no line of the converted text', async () => {
+    await rejects(read('password_file @/none'), /mosquitto\.conf: authenticators\.0\.file is/);
+    await rejects(read('include_dir @/none'), { name: 'ConfigError' });
+    await rejects(read('plugin /foreign.so'), /listener 1883 stays closed/);
+  });
+
+  test("a flow keeps its name when other lines come, and the bridge's local session is known", async () => {
+    const one = await read(`${bridge}topic a\nclientid gw\nusername u\npassword p`);
+    const [added, kept] = (await read(`${bridge}topic new\ntopic a`)).config.flows!;
+    equal(kept.name, one.config.flows![0].name);
+    notEqual(added.name, kept.name);
+    deepEqual([one.mosquitto!.bridgeIds, one.config.remotes!.b.password], [['local.gw'], 'p']);
+    equal(
+      (await read(`queue_qos0_messages true\n${bridge}topic a`)).config.flows![0].whenOffline,
+      undefined,
+    );
+  });
+});

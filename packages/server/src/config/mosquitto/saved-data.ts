@@ -1,0 +1,39 @@
+/** Where Mosquitto saves its data, and the record of what Godwit has imported from there. */
+import { createHash } from 'node:crypto';
+import { createReadStream, statSync } from 'node:fs';
+import { resolve } from 'node:path';
+import type { ParsedConf } from './parse-conf.ts';
+
+/** The file in a data directory that has the digests of the imported files, one in each line. */
+export const importRecordName = 'mosquitto-import';
+
+/**
+ * The path of `mosquitto.db`, which need not exist; undefined without persistence.
+ * @param location replaces `persistence_location`
+ */
+export function databaseOf(
+  { global, settings }: ParsedConf,
+  location?: string,
+): string | undefined {
+  const textOf = (...names: string[]): string =>
+    global.find(...names)?.value.replace(/\s+#.*/, '') ?? '';
+  const isOn =
+    /^(true|1)/.test(textOf('persistence', 'retained_persistence')) ||
+    settings.some(({ value }) => value.includes('mosquitto_persist_sqlite.'));
+  if (!isOn) return undefined;
+  return resolve(
+    location ?? textOf('persistence_location'),
+    textOf('persistence_file') || 'mosquitto.db',
+  );
+}
+
+/** Mosquitto takes an empty database for a missing one. */
+export function hasContent(file: string | undefined): file is string {
+  return file !== undefined && Boolean(statSync(file, { throwIfNoEntry: false })?.size);
+}
+
+export async function digestOf(file: string): Promise<string> {
+  const hash = createHash('sha256');
+  for await (const chunk of createReadStream(file)) hash.update(chunk);
+  return hash.digest('hex');
+}

@@ -1,0 +1,184 @@
+/** `godwit serve -c mosquitto.conf` beside the real Mosquitto: its data, its logins and its reloads. */
+import { deepEqual, doesNotMatch, equal, match, rejects } from 'node:assert/strict';
+import { existsSync, readdirSync, readFileSync, rmSync, watch } from 'node:fs';
+import { suite, test } from 'node:test';
+import { until } from '@godwit/testkit';
+import { freePort } from '@godwit/testkit/free-port';
+import { launcher } from '@godwit/testkit/internal';
+import { mosquittoMissing } from '@godwit/testkit/mosquitto';
+import type { Program } from '@godwit/testkit/program';
+import { skipWhereMissing } from '../../support/installed.ts';
+import { MovedBroker } from '../../support/moved-broker.ts';
+import { makeCertificate } from '../../support/remotes/certificate.ts';
+
+const kept = { qos: 1, retain: true } as const;
+const open = (port: number): string[] => [`listener ${port} 127.0.0.1`, 'allow_anonymous true'];
+const godwit = (site: MovedBroker, ...args: string[]): Program =>
+  site.spawn(process.execPath, [launcher, ...args]);
+
+suite('a mosquitto.conf', { skip: skipWhereMissing(mosquittoMissing) }, () => {
+  test('its data is imported once, despite a failed start and a kill, and Mosquitto can return', async t => {
+    const [site, port] = [new MovedBroker(t), await freePort()];
+    const conf = site.configure(...open(port), 'persistence true', 'persistence_location @/');
+    const [db, dataDir] = [site.path('mosquitto.db'), site.path('mosquitto.db.godwit')];
+    const sleeper = { clientId: 'sleeper', clean: false };
+    const retain = async (value: string): Promise<unknown> =>
+      (await site.device(port)).publishAsync('state', value, kept);
+    let broker = await site.start('mosquitto');
+    const before = await site.device(port, sleeper);
+    await before.subscribeAsync('state', { qos: 1 });
+    await before.endAsync();
+    await rejects(site.start('godwit'), /another program listens/);
+    await retain('first');
+    await broker.stop('SIGTERM');
+    const saved = readFileSync(db);
+    const killed = godwit(site, 'serve', '-c', conf);
+    site.own(watch(dataDir, (_, name) => name === 'import.new' && killed.kill('SIGKILL')));
+    await killed.outcome;
+    broker = await site.start('godwit');
+    const after = await site.device(port, sleeper);
+    equal(await until(() => after.seen[0]), 'state first 1');
+    await retain('second');
+    doesNotMatch(broker.output, /WARN/);
+    await broker.stop();
+    deepEqual(readFileSync(db), saved);
+    broker = await site.start('mosquitto');
+    deepEqual(await site.retained(port, 'state'), ['state first']);
+    await retain('third');
+    await broker.stop('SIGTERM');
+    broker = await site.start('godwit');
+    await broker.says(/mosquitto\.db has (changed) since/);
+    deepEqual(await site.retained(port, 'state'), ['state second']);
+    await broker.stop();
+    rmSync(dataDir, { recursive: true });
+    await site.start('godwit', { GODWIT__THREADS__HOMES: '2' });
+    await until(async () => (await site.retained(port, 'state')).includes('state third'));
+  });
+
+  for (const name of ['mosquitto', 'godwit'] as const) {
+    test(`${name} forgets without persistence, and takes an empty name for none`, async t => {
+      const [site, port] = [new MovedBroker(t), await freePort()];
+      await godwit(
+        site,
+        'passwd',
+        '--mosquitto',
+        '-cb',
+        site.path('users'),
+        'ada',
+        'secret',
+      ).finish();
+      site.write('acl', 'topic last\ntopic public/#\nuser ada\ntopic #\n');
+      const bridge = ['connection b', `address 127.0.0.1:${await freePort()}`, 'topic a'];
+      site.configure(
+        ...open(port),
+        'password_file @/users',
+        'acl_file @/acl',
+        'persistence false',
+        ...bridge,
+      );
+      const broker = await site.start(name);
+      const ada = await site.device(port, { username: 'ada', password: 'secret' });
+      for (const topic of ['public/a', 'private/a']) await ada.publishAsync(topic, '1', kept);
+      for (const password of ['', 'any'])
+        deepEqual(await site.retained(port, '+/a', { username: '', password }), ['public/a 1']);
+      await rejects(site.device(port, { username: 'ada', password: '' }), /refused/);
+      await broker.stop();
+      const again = await site.start(name);
+      deepEqual(await site.retained(port, '+/a'), []);
+      await again.stop('SIGTERM');
+      doesNotMatch(readdirSync(site.folder).join(), /godwit/);
+    });
+  }
+
+  test('a line without effect is logged and shown until a reload finds it gone', async t => {
+    const [site, port, other] = [new MovedBroker(t), await freePort(), await freePort()];
+    const start = ['per_listener_settings true', ...open(port), ...open(other)];
+    const conf = site.configure(...start, 'plugin /foreign.so', 'upgrade_outgoing_qos true');
+    const notes = /stays closed.*line 8: \\?"upgrade_outgoing_qos true/s;
+    match((await godwit(site, 'config', 'check', conf).outcome).stderr, notes);
+    const broker = await site.start('godwit', { GODWIT__ADMIN__PORT: '0' });
+    const admin = await broker.says(/administered at (\S+)\n/);
+    const alarms = async (): Promise<string> => (await fetch(`${admin}/api/v1/alarms`)).text();
+    await until(() => notes.test(broker.output));
+    match(await alarms(), notes);
+    await rejects(site.device(other), /ECONNREFUSED/);
+    deepEqual(await site.retained(port, '$presence/#'), []);
+    const staying = await site.device(port);
+    site.configure(...start, 'pasword_file @/users');
+    broker.kill('SIGHUP');
+    await broker.says(/stays as it was.*(pasword_file)/);
+    site.configure(...start);
+    broker.kill('SIGHUP');
+    await broker.says(/was (read) again/);
+    await site.device(other);
+    await staying.publishAsync('a', '', { qos: 1 });
+    doesNotMatch(await alarms(), /mosquitto\.conf/);
+  });
+
+  test('migrate finds the files of a Compose folder, and fails if one is missing', async t => {
+    const site = new MovedBroker(t);
+    site.configure(
+      ...open(await freePort()),
+      'persistence true',
+      'persistence_location @/mqtt/data/',
+    );
+    site.write('mqtt/data/.keep', '');
+    await (await site.start('mosquitto')).stop('SIGTERM');
+    site.write(
+      'compose.yaml',
+      '    - ./mqtt/config:/mosquitto/config:ro\r\n    - "./keys:/secrets"\r\n',
+    );
+    site.write('mqtt/config/more/a.conf', 'password_file /secrets/users # ours');
+    const lines =
+      'persistence true\npersistence_location /mosquitto/data/\ninclude_dir /mosquitto/config/more';
+    const conf = site.write('mqtt/config/mosquitto.conf', lines);
+    const args = [
+      'migrate',
+      'mosquitto',
+      '--conf',
+      conf,
+      '--replace',
+      '--data-dir',
+      site.path('new'),
+      '--config',
+      site.path('new.toml'),
+    ];
+    equal((await godwit(site, ...args, '--json').outcome).code, 1);
+    site.write('keys/users', '');
+    match(await godwit(site, ...args).finish(), /keys.users here.*taken over/s);
+    equal(existsSync(site.path('new/godwit.json')), true);
+  });
+
+  test("pub and passwd take the flags of scripts, and warn where they differ from Mosquitto's", async t => {
+    const [site, port] = [new MovedBroker(t), await freePort()];
+    const { certFile, keyFile } = makeCertificate(site.folder, '127.0.0.9');
+    site.configure(
+      ...open(port),
+      `certfile ${certFile}`,
+      `keyfile ${keyFile}`,
+      'ciphers_tls1.3 TLS_AES_128_GCM_SHA256',
+    );
+    const broker = await site.start('mosquitto');
+    const pub = async (flags: string): Promise<string> => {
+      const args = [launcher, ...`pub -h 127.0.0.1 -p ${port} -t a ${flags}`.split(' ')];
+      const { code, stderr } = await site
+        .spawn(process.execPath, args, { env: { SSL_CERT_FILE: certFile } })
+        .input('').outcome;
+      return `${code} ${stderr}`;
+    };
+    const trusting = '-n --tls-use-os-certs --insecure-name --tls-version tlsv1.3';
+    equal(await pub(`${trusting} --tls-alpn mqtt --nodelay -M 1 -A 127.0.0.7`), '0 ');
+    await broker.says(/from (127\.0\.0\.7)/);
+    match(await pub(`${trusting} --ciphers TLS_AES_256_GCM_SHA384`), /^1 /);
+    match(await pub('-n --insecure-name'), /^1 .*not trusted/);
+    match(
+      await pub(`-r -s --insecure --cafile ${certFile}`),
+      /^0 .*--insecure-name.*deletes the retained/s,
+    );
+    const users = site.write('users', 'bob:$7$101$a$b\n');
+    match(
+      (await godwit(site, 'passwd', '-b', users, 'ada', 'a').outcome).stderr,
+      /again with --mosquitto/,
+    );
+  });
+});
