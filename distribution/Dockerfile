@@ -12,6 +12,33 @@ RUN npm ci --ignore-scripts \
  && install distribution/entrypoint.sh /opt/godwit \
  && chmod -R go+rX /opt/godwit
 
+# Takes the place of the image eclipse-mosquitto; see docs/guides/migrate-from-mosquitto.md.
+# Built with --target mosquitto.
+FROM node:24-bookworm-slim AS mosquitto
+LABEL org.opencontainers.image.title="Godwit in Mosquitto's place" \
+      org.opencontainers.image.description="MQTT 5.0 broker that runs a mosquitto.conf"
+# Debian has mosquitto_passwd only in the package of the broker, which is then removed by hand.
+# Health checks and scripts for the official image expect BusyBox's shell and commands, such as nc and pgrep.
+RUN apt-get update \
+ && apt-get install --yes --no-install-recommends busybox ca-certificates mosquitto mosquitto-clients \
+ && groupmod --gid 1883 mosquitto && usermod --uid 1883 --home /var/empty mosquitto \
+ && rm -rf /var/lib/apt/lists/* /usr/sbin/mosquitto /etc/mosquitto /var/lib/mosquitto /var/log/mosquitto /run/mosquitto \
+ && for name in $(busybox --list); do command -v "$name" > /dev/null || ln -s /bin/busybox "/bin/$name"; done \
+ && ln -sf /bin/busybox /bin/sh \
+ && mkdir -p /mosquitto/config /mosquitto/data /mosquitto/log \
+ && printf 'listener 1883\nallow_anonymous true\n' > /mosquitto-no-auth.conf \
+ && echo '# Without a listener, only clients inside the container can connect.' > /mosquitto/config/mosquitto.conf \
+ && chown -R mosquitto:mosquitto /mosquitto \
+ && ln -s /opt/godwit/node_modules/godwit/bin/godwit.js /usr/local/bin/godwit
+COPY --from=build /opt/godwit /opt/godwit
+COPY distribution/mosquitto/entrypoint.sh /docker-entrypoint.sh
+COPY distribution/mosquitto/mosquitto.sh /usr/sbin/mosquitto
+RUN chmod 755 /docker-entrypoint.sh /usr/sbin/mosquitto
+VOLUME ["/mosquitto/data", "/mosquitto/log"]
+EXPOSE 1883
+ENTRYPOINT ["/docker-entrypoint.sh"]
+CMD ["/usr/sbin/mosquitto", "-c", "/mosquitto/config/mosquitto.conf"]
+
 # The log server of a cluster's node, from its makers.
 FROM nats:2.15.1-alpine AS log-server
 

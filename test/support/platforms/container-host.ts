@@ -12,6 +12,9 @@ import { Host } from './host.ts';
 
 const checkout = join(import.meta.dirname, '../../..');
 
+/** The build has no mirror, so its base image already has the packages that the Dockerfile installs. */
+const imagePackages = ['openssl', 'busybox', 'ca-certificates', 'mosquitto', 'mosquitto-clients'];
+
 const boot = `ip link set lo up
 for folder in /run /dev/shm /var/lib/cni /var/lib/containers; do
   mkdir -p $folder; mount -t tmpfs none $folder
@@ -72,7 +75,7 @@ export class ContainerHost extends Host {
       image() { name=$1; shift; podman import -q -c 'ENV PATH=/usr/local/bin:/usr/sbin:/usr/bin' "$@" - docker.io/library/$name; }
       cp ${logServer} nats/usr/local/bin; tar -cC nats . | image nats:2.15.1-alpine
       cp ${process.execPath} base/usr/local/bin
-      tar -cC ${debianRoot('openssl')} . -C "$PWD/base" ./usr/local/bin/node | image node:24-bookworm-slim
+      tar -cC ${debianRoot(...imagePackages)} . -C "$PWD/base" ./usr/local/bin/node | image node:24-bookworm-slim
       cp -r "$(dirname "$(realpath "$(command -v npm)")")/.." base/npm
       ln -s /npm/bin/npm-cli.js base/usr/local/bin/npm
       tar -cC ${debianRoot('gcc', 'libc6-dev')} . -C "$PWD/base" ./npm ./usr/local/bin/node ./usr/local/bin/npm |

@@ -176,4 +176,32 @@ suite('the image', { skip: skipWithoutRoot() }, () => {
     await host.run('docker kill -s CONT broker');
     await host.until(health);
   });
+
+  test("its second target has Mosquitto's user, folders and tools", async () => {
+    const build = manualBlock('guides/migrate-from-mosquitto.md', 'docker build');
+    // The first image has the files of the stage `build`, which saves building them again.
+    await host.run(
+      build.replace('--target', '--build-context build=container-image://localhost/godwit $&'),
+    );
+    const conf = host.write(
+      'moved/config/mosquitto.conf',
+      'listener 1883\npassword_file /mosquitto/data/users\npersistence true\npersistence_location /mosquitto/data/\n',
+    );
+    const data = host.path('moved/data');
+    const mounts = `-v ${conf}:/mosquitto/config/mosquitto.conf:ro -v ${data}:/mosquitto/data`;
+    const options = '--read-only -p 1883:1883 -p 9090:9090 -e GODWIT_DASHBOARD_PASSWORD=secret';
+    await host.run(`mkdir ${data}; chmod 600 ${conf}
+      docker run --rm ${mounts} godwit:mosquitto mosquitto_passwd -c -b /mosquitto/data/users ada secret
+      chmod 600 ${data}/users; docker run -d --name moved ${options} ${mounts} godwit:mosquitto`);
+    await host.until(publish);
+    await rejects(host.run(anonymous), /not authorised/);
+    const check = `mosquitto_sub -u ada -P secret -t '$SYS/#' -C 1; nc -z localhost 1883; pidof mosquitto; grep Uid /proc/1/status`;
+    match(await host.run('docker exec -i moved ash -e', check), /\n1\nUid:(\s+1883){4}/);
+    const ctl = 'docker exec -i moved godwit ctl retained --user admin';
+    match(await host.run(ctl, 'secret\n'), /kept/);
+    await rejects(host.run(ctl, 'wrong\n'));
+    equal(await host.run('docker stop moved > /dev/null; docker wait moved'), '0\n');
+    await host.run('docker start moved');
+    await expectData();
+  });
 });
