@@ -29,7 +29,7 @@ export function markStarting(): void {
 /** Logs how to add the first user if there is none, and starts the heartbeat. */
 export function reportToContainer(
   server: Pick<Server, 'log'> & { caughtUp?(): Promise<void> },
-  { config, places }: LoadedConfig,
+  { config, places, mosquitto }: LoadedConfig,
 ): Disposable {
   const { log } = server;
   const path = process.env.GODWIT_HEARTBEAT_FILE;
@@ -39,7 +39,9 @@ export function reportToContainer(
     places.get('auth.allowAnonymous') === 'GODWIT_START_CLOSED' &&
     config.listeners.every(({ allowAnonymous = 'never' }) => allowAnonymous === 'never');
   if (isClosed && config.authenticators.length === 0) log.warn(firstUserHint);
-  if (isInImage()) for (const warning of loopbackWarnings(config, places)) log.warn(warning);
+  const advice = mosquitto && 'give mosquitto.conf a line such as "listener 1883"';
+  if (isInImage())
+    for (const warning of loopbackWarnings(config, places, advice)) log.warn(warning);
   if (path && server.caughtUp) markUntil(`${path}.catching-up`, server.caughtUp()).catch(onError);
   return startHeartbeat(path, systemClock, onError);
 }
@@ -48,7 +50,11 @@ export function reportToContainer(
  * Warns of listeners that no published port reaches. If another listener is reachable, a host that
  * was set to loopback on purpose gets no warning, because it may serve a sidecar.
  */
-export function loopbackWarnings({ listeners }: Config, places: LoadedConfig['places']): string[] {
+export function loopbackWarnings(
+  { listeners }: Config,
+  places: LoadedConfig['places'],
+  advice?: string,
+): string[] {
   const ports = [...listeners.entries()].filter(
     ([, one]) => one.type !== 'unix' && one.fd === undefined,
   );
@@ -57,7 +63,7 @@ export function loopbackWarnings({ listeners }: Config, places: LoadedConfig['pl
     .filter(([at]) => local.length === ports.length || !places.has(`listeners.${at}.host`))
     .map(
       ([at, { host, port }]) =>
-        `${host}:${port} is the container's own loopback, which no published port reaches; set listeners.${at}.host to "0.0.0.0"`,
+        `${host}:${port} is the container's own loopback, which no published port reaches; ${advice ?? `set listeners.${at}.host to "0.0.0.0"`}`,
     );
 }
 

@@ -8,8 +8,8 @@ import { suite, test } from 'node:test';
 import { eventually, until } from '@godwit/testkit';
 import { freePort } from '@godwit/testkit/free-port';
 import { mosquittoMissing, startMosquitto } from '@godwit/testkit/mosquitto';
+import { type BrokerName, type Device, MovedBroker } from '../../support/command/moved-broker.ts';
 import { skipWhereMissing } from '../../support/installed.ts';
-import { type BrokerName, type Device, MovedBroker } from '../../support/moved-broker.ts';
 import { makeCertificate } from '../../support/remotes/certificate.ts';
 
 /** The QoS and the further lines of each bridge. It carries `NAME/up/#` out and `NAME/down/#` in. */

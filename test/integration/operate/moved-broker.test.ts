@@ -7,8 +7,8 @@ import { freePort } from '@godwit/testkit/free-port';
 import { launcher } from '@godwit/testkit/internal';
 import { mosquittoMissing } from '@godwit/testkit/mosquitto';
 import type { Program } from '@godwit/testkit/program';
+import { MovedBroker } from '../../support/command/moved-broker.ts';
 import { skipWhereMissing } from '../../support/installed.ts';
-import { MovedBroker } from '../../support/moved-broker.ts';
 import { makeCertificate } from '../../support/remotes/certificate.ts';
 
 const kept = { qos: 1, retain: true } as const;
@@ -113,6 +113,21 @@ suite('a mosquitto.conf', { skip: skipWhereMissing(mosquittoMissing) }, () => {
     await site.device(other);
     await staying.publishAsync('a', '', { qos: 1 });
     doesNotMatch(await alarms(), /mosquitto\.conf/);
+  });
+
+  test('the users of dynamic security can sign in, also without persistence', async t => {
+    const [site, port] = [new MovedBroker(t), await freePort()];
+    await site
+      .spawn('mosquitto_ctrl', ['dynsec', 'init', site.path('users.json'), 'ada', 'secret'])
+      .finish();
+    site.configure(
+      `listener ${port} 127.0.0.1`,
+      'plugin /mosquitto_dynamic_security.so',
+      'plugin_opt_config_file @/users.json',
+    );
+    await (await site.start('godwit')).says(/not serve .(CONTROL)/);
+    await site.device(port, { username: 'ada', password: 'secret' });
+    await rejects(site.device(port), /refused/);
   });
 
   test('migrate finds the files of a Compose folder, and fails if one is missing', async t => {

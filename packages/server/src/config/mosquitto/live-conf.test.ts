@@ -61,6 +61,10 @@ suite('a mosquitto.conf as the configuration', () => {
       'log_dest stdout\nlog_type all\nupgrade_outgoing_qos false\nauth_opt_key s3cret',
     );
     deepEqual(notes, ['mosquitto.conf, line 4: "auth_opt_key (hidden)" has no effect in Godwit']);
+    match(
+      (await read('pid_file /a\nuser root')).notes!.join(),
+      /^[^:]*line 1: pid_file applies only[^:]*$/,
+    );
   });
 
   test('errors name the file, and no line of the converted text', async () => {

@@ -13,7 +13,7 @@ import { ConfigError, faultOf } from '../config-error.ts';
 import type { ConfigSources, MosquittoData } from '../config-sources.ts';
 import { localClientIdOf } from './map-bridges.ts';
 import { convertConf } from './mosquitto-conf.ts';
-import { parseMosquittoConf } from './parse-conf.ts';
+import { type ParsedConf, parseMosquittoConf } from './parse-conf.ts';
 import { type ConfLine, readMosquittoConf } from './read-conf.ts';
 import { databaseOf, digestOf, hasContent, importRecordName } from './saved-data.ts';
 
@@ -52,9 +52,11 @@ export async function liveConf(
     ...closed,
     ...converted.bridgeNotes,
     ...converted.accessNotes,
-    ...converted.unmapped.map(
-      one => `${one.file}, line ${one.line}: "${one.text}" has no effect in Godwit`,
-    ),
+    ...processNotes(parsed),
+    // Most files choose the kinds of log lines, which is not worth an alarm.
+    ...converted.unmapped
+      .filter(one => !one.text.startsWith('log_type'))
+      .map(one => `${one.file}, line ${one.line}: "${one.text}" has no effect in Godwit`),
     ...(keepsData ? await changesSinceImport(dataDir, [db, dynsec]) : []),
   ];
   if (db !== undefined && !keepsData)
@@ -75,6 +77,18 @@ export async function liveConf(
       isTemporary: !keepsData,
     },
   };
+}
+
+/** One sentence for each setting about the process that is not in force. */
+function processNotes({ global }: ParsedConf): string[] {
+  const [user, pidFile] = [global.find('user'), global.find('pid_file')];
+  const staysRoot = user && process.geteuid?.() === 0 && !/^root(\s|$)/.test(user.value);
+  return [staysRoot ? user : [], pidFile && process.title !== 'mosquitto' ? pidFile : []]
+    .flat()
+    .map(
+      ({ name, source }) =>
+        `${source.file}, line ${source.line}: ${name} applies only in the image, or with "godwit serve --as-mosquitto"`,
+    );
 }
 
 /** The data directory that an option or a variable names. */

@@ -223,7 +223,7 @@ suite('mapMosquittoConf', () => {
 
   test('a setting without equivalent becomes a comment, without secrets', () => {
     const { toml, unmapped } = map(
-      'persistence true\nlog_dest \u0007\nmax_packet_size big\npassword hush',
+      'persistence true\nlog_type \u0007\nmax_packet_size big\npassword hush',
     );
     assert.deepEqual(
       unmapped.map(({ line }) => line),

@@ -3,7 +3,7 @@ import type { Setting } from './conf-section.ts';
 
 /** Settings about Mosquitto's own files, log and buffers, and those that Mosquitto 2 itself ignores. */
 const anyValue = `persistence_file persistence_location autosave_interval autosave_on_changes
-  connection_messages log_timestamp log_timestamp_format log_type log_facility websockets_log_level
+  connection_messages log_timestamp log_timestamp_format log_facility websockets_log_level
   set_tcp_nodelay packet_buffer_size websockets_headers_size retain_expiry_interval retry_interval
   store_clean_interval local_clientid local_username local_password bridge_attempt_unsubscribe
   bridge_max_topic_alias pid_file user persistence retained_persistence`.split(/\s+/);

@@ -5,7 +5,7 @@ import { until } from '@godwit/testkit';
 import { Fixture } from '@godwit/testkit/fixture';
 import type { Program } from '@godwit/testkit/program';
 import mqtt, { type IClientOptions, type MqttClient } from 'mqtt';
-import { serveCommand } from './command/serve-command.ts';
+import { serveCommand } from './serve-command.ts';
 
 export type BrokerName = 'mosquitto' | 'godwit';
 
