@@ -8,6 +8,7 @@ import { launcher } from '@godwit/testkit/internal';
 import { mosquittoMissing } from '@godwit/testkit/mosquitto';
 import type { Program } from '@godwit/testkit/program';
 import { MovedBroker } from '../../support/command/moved-broker.ts';
+import { serveCommand } from '../../support/command/serve-command.ts';
 import { skipWhereMissing } from '../../support/installed.ts';
 import { makeCertificate } from '../../support/remotes/certificate.ts';
 
@@ -130,6 +131,13 @@ suite('a mosquitto.conf', { skip: skipWhereMissing(mosquittoMissing) }, () => {
     await rejects(site.device(port), /refused/);
   });
 
+  test('--as-mosquitto writes the pid_file', async t => {
+    const site = new MovedBroker(t);
+    const conf = site.configure(...open(await freePort()), 'pid_file @/pid');
+    const broker = await serveCommand(site, ['--as-mosquitto', '-c', conf]);
+    equal(readFileSync(site.path('pid'), 'utf8'), `${broker.process.pid}`);
+  });
+
   test('migrate finds the files of a Compose folder, and fails if one is missing', async t => {
     const site = new MovedBroker(t);
     site.configure(
@@ -190,6 +198,8 @@ suite('a mosquitto.conf', { skip: skipWhereMissing(mosquittoMissing) }, () => {
       await pub(`-r -s --insecure --cafile ${certFile}`),
       /^0 .*--insecure-name.*deletes the retained/s,
     );
+    equal(await pub(`-r -s --insecure --cafile ${certFile} --quiet`), '0 ');
+    match(await pub('-n -A eth0'), /Expected an IP address/);
     const users = site.write('users', 'bob:$7$101$a$b\n');
     match(
       (await godwit(site, 'passwd', '-b', users, 'ada', 'a').outcome).stderr,

@@ -53,6 +53,7 @@ suite('a mosquitto.conf as the configuration', () => {
         [expected, expected === undefined],
       );
     }
+    deepEqual((await read(on)).notes, []);
     match((await read(`${on}missing`)).notes!.join(), /^persistence is off, because .*missing/);
   });
 

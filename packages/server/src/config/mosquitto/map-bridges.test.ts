@@ -42,6 +42,7 @@ suite('bridges of Mosquitto', () => {
       stateTopic: '$SYS/broker/connection/gw/state',
     });
     equal(secrets[0].text, 's3 #cret\n');
+    match(notes.join(), /has its password in/);
     doesNotMatch(notes.join(), /cret/);
   });
 
