@@ -9,3 +9,7 @@ test('the description of the API is OpenAPI 3.1', async () => {
   equal(valid, true, JSON.stringify(errors));
   equal(validator.version, '3.1');
 });
+
+test('it has neither tuples nor read-only fields, which generators of clients get wrong', () => {
+  equal(JSON.stringify(openApi('0.1.0')).match(/"(prefixItems|readOnly)"/), null);
+});

@@ -81,14 +81,18 @@ function operation(route: ApiRoute): object {
     description: conditionTexts[name],
     schema: { type: 'string' },
   }));
-  const type = bulk === 'lines' ? 'application/x-ndjson' : 'application/json';
+  const types =
+    bulk === 'lines' ? ['application/x-ndjson', 'application/json'] : ['application/json'];
   return {
     summary,
     description: permissionText(scope),
     security: scope === 'none' ? [] : security,
     parameters: [...inPath, ...queryParameters(query), ...inHeaders],
     ...(body !== undefined && {
-      requestBody: { required: true, content: { [type]: { schema: schemaOf(body) } } },
+      requestBody: {
+        required: true,
+        content: Object.fromEntries(types.map(type => [type, { schema: schemaOf(body) }])),
+      },
     }),
     responses: { ...success(answerSchema(route)), default: problem },
   };

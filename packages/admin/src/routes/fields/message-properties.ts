@@ -13,6 +13,10 @@ const text = z
     'expected at most 65,535 bytes of UTF-8 without U+0000',
   );
 
+type Pairs = readonly (readonly [string, string])[];
+// Generators of clients fail on the JSON Schema of a tuple, and leave `readOnly` fields out of requests.
+const pairs = z.array(z.array(text).length(2)) as z.ZodType as z.ZodType<Pairs, Pairs>;
+
 /** The properties that a retained message keeps unchanged. */
 export const lastingProperties = {
   payloadFormatIndicator: z
@@ -29,11 +33,7 @@ export const lastingProperties = {
     .max((bytesMax / 3) * 4)
     .optional()
     .describe('Bytes that the reply repeats, in Base64.'),
-  userProperties: z
-    .array(z.tuple([text, text]).readonly())
-    .readonly()
-    .optional()
-    .describe('Pairs of a name and a value. A name may repeat.'),
+  userProperties: pairs.optional().describe('Pairs of a name and a value. A name may repeat.'),
 };
 
 /** Topic aliases and subscription identifiers belong to one connection, so a message has neither. */
