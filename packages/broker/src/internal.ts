@@ -12,6 +12,7 @@ export { publishRatePolicies } from './connection/inbound-rate.ts';
 export { mountPointOf } from './connection/mounted-connection.ts';
 export type { TenantCounts } from './control/tenant-data.ts';
 export type { EventRecord, StoredEvents } from './events/event-record.ts';
+export { entriesMax } from './events/event-section.ts';
 export { type RecordedAlarm, recordAlarm } from './events/recorded-alarm.ts';
 export { brokerMark, readBrokerMark } from './format/broker-mark.ts';
 export {
@@ -36,6 +37,7 @@ export { Histogram } from './metrics/histogram.ts';
 export { Latencies } from './metrics/latencies.ts';
 export { messagesDropped } from './metrics/metrics.ts';
 export { presenceMarker, presencePrefix } from './presence/presence-record.ts';
+export { causeIdOf, joinedSpread, type Spread } from './refusals/cause-groups.ts';
 export { refusalCauses } from './refusals/causes.ts';
 export { loginPolicyCodes, verdictFields } from './refusals/login-codes.ts';
 export { refusedByPolicy, refusedByRule } from './refusals/refusal-facts.ts';

@@ -12,6 +12,8 @@ export interface SectionRules<Entry> {
   toStored(entry: Entry): Entry | null;
   /** Joins a stored entry with the repeats that this run has seen before the record was read. */
   join(stored: Entry, recent: Entry): Entry;
+  /** Gets each entry that a newer one has pushed out. */
+  onEvicted?(entry: Entry): void;
 }
 
 /** Upper bound on the entries of a section. */
@@ -61,7 +63,8 @@ export class EventSection<Entry> {
   put(entry: Entry, canWait = false): void {
     const key = this.#rules.keyOf(entry);
     const isNew = !this.#entries.has(key);
-    this.#insert(key, entry);
+    const evicted = this.#insert(key, entry);
+    if (evicted !== undefined) this.#rules.onEvicted?.(evicted);
     this.#changed.add(key);
     if (!canWait) this.#onChange(isNew);
   }
@@ -92,20 +95,23 @@ export class EventSection<Entry> {
     }
   }
 
-  #insert(key: string, entry: Entry): void {
+  /** @returns the entry that had to make room */
+  #insert(key: string, entry: Entry): Entry | undefined {
     const source = this.#sourceOf(entry);
     this.#remove(key);
     this.#entries.set(key, entry);
     this.#byCause.add(this.#rules.causeOf(entry), key);
     this.#byAddress.add(source, key);
-    if (this.#entries.size <= entriesMax) return;
+    if (this.#entries.size <= entriesMax) return undefined;
     const own = this.#byAddress.get(source)!;
     const [oldest] =
       own.size > entriesPerAddress
         ? own
         : this.#byCause.values().reduce((most, keys) => (keys.size > most.size ? keys : most));
+    const evicted = this.#entries.get(oldest);
     this.#remove(oldest);
     this.#changed.delete(oldest);
+    return evicted;
   }
 
   #remove(key: string): void {

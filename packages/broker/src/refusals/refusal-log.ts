@@ -8,6 +8,7 @@ import { type Clock, callGuarded, warnOnce } from '@godwit/runtime';
 import { BoundedMap, closedAfterTls, sentNothing } from '@godwit/runtime/internal';
 import { EventRecord } from '../events/event-record.ts';
 import { type EventSection, entriesMax, type SectionRules } from '../events/event-section.ts';
+import { EvictedRefusals } from './cause-groups.ts';
 import { causeOf, causes, type RefusalCause } from './causes.ts';
 import { mistakeOf } from './mistakes.ts';
 import type { RefusalFacts } from './refusal-facts.ts';
@@ -115,8 +116,8 @@ class Section {
   /** The entries written in the current second. Beyond `entriesMax`, events are only counted. */
   writes = 0;
 
-  constructor(record: EventRecord, kind: RefusalKind) {
-    this.entries = record.addSection(kind, rules);
+  constructor(record: EventRecord, kind: RefusalKind, evicted: EvictedRefusals) {
+    this.entries = record.addSection(kind, { ...rules, onEvicted: entry => evicted.add(entry) });
   }
 }
 
@@ -130,9 +131,13 @@ export class RefusalLog {
   onCounted: ((kind: RefusalKind, clientId: string, count: number) => void) | null = null;
   /** The record that holds the entries. It is for Godwit's own packages, and may change in any release. */
   readonly record: EventRecord = new EventRecord();
+  /** The counts of the entries that the record has evicted. For Godwit's own packages, like `record`. */
+  readonly evicted: EvictedRefusals = new EvictedRefusals();
   readonly #clock: Clock;
   readonly #shownUsername: (name: string) => string | undefined;
-  readonly #sections = new Map(refusalKinds.map(kind => [kind, new Section(this.record, kind)]));
+  readonly #sections = new Map(
+    refusalKinds.map(kind => [kind, new Section(this.record, kind, this.evicted)]),
+  );
   readonly #notes = new BoundedMap<string, Note>(entriesMax);
   readonly #watchers = new Set<(entry: RefusalEntry) => void>();
   #loginFailure: { readonly detail: string; readonly untilMs: number } | undefined;
