@@ -14,6 +14,8 @@ export type {
   StreamName,
   StreamQuery,
 } from './routes/api-contract.ts';
+export { chartSeries, type SeriesName, seriesNames } from './stats/chart-series.ts';
+export { causeCourse, causeText, eventText, lostCauseText } from './wording/cause-text.ts';
 export {
   alarmCourse,
   lostAdvice,

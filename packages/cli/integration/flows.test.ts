@@ -122,7 +122,7 @@ ${flows}`,
       await call('GET', '/metrics'),
       /godwit_flow_messages_total\{flow="hot",result="filtered"\} 1\n/,
     );
-    match(await call('GET', '/api/v1/alarms'), /flow hot has 1 dead letter/);
+    match(await call('GET', '/api/v1/alarms'), /flow \\"hot\\" has 1 dead letter/);
     match(await call('POST', '/api/v1/flows/cold/pause'), /^404/);
     match(await call('DELETE', '/api/v1/flows/hot'), /^409/);
   });

@@ -164,7 +164,7 @@ async function restoreCentre(): Promise<void> {
   await follow(centre, sites, 'store restore');
   await type(centre, 'godwit ctl login --user ada; godwit ctl flows continue');
   await centreHas(/open/);
-  await shows(gateway, 'godwit ctl alarms', /flow up has lost/);
+  await shows(gateway, 'godwit ctl alarms', /flow "up" has lost/);
 }
 
 suite('a centre and a site', { skip: skipWithoutRoot() }, () => {

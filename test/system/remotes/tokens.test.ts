@@ -120,7 +120,7 @@ test('no message is lost through renewals, an outage of the issuers and a kill',
     one => one.state === 'waiting' && /no (token from|AWS cred)/.test(`${one.error}`),
   );
   await eventually(async () =>
-    assert.match(await api(broker, 'alarms'), /flow oidc is waiting: oidc: no token from/),
+    assert.match(await api(broker, 'alarms'), /flow \\"oidc\\" is waiting: oidc: no token from/),
   );
   assert.match(broker.server.output, /remote is down/);
   await assertNoSecrets(broker);

@@ -1,6 +1,6 @@
 /** Tells whether two alarms are about the same problem. */
 import type { Alarm } from './alarm.ts';
-import type { AlarmField } from './alarm-facts.ts';
+import type { AlarmFacts, AlarmField } from './alarm-facts.ts';
 
 /** The fields that may change while a problem lasts. */
 const changing: readonly string[] = [
@@ -28,6 +28,15 @@ export function alarmSubject({ name, code, facts = {}, message }: Alarm): string
     ([field, value]) => value !== undefined && !changing.includes(field),
   );
   return JSON.stringify([code, lasting.sort(([a], [b]) => a.localeCompare(b))]);
+}
+
+/** The lasting facts in a text that ends with an {@link alarmSubject}; none if it has none, or was cut. */
+export function factsOfSubject(subject: string): AlarmFacts {
+  try {
+    return Object.fromEntries(JSON.parse(subject.slice(subject.indexOf('[')))[1]);
+  } catch {
+    return {};
+  }
 }
 
 /** Whether two homes report one problem. Only the sentences can tell if a home sends no codes. */

@@ -4,6 +4,7 @@ import type { Alarm, AlarmName } from './alarm.ts';
 import type { BrokerAlarmCode, brokerAlarmFields } from './alarm-codes.ts';
 import { type FactsWith, type Wording, worded } from './alarm-facts.ts';
 import { durationText } from './duration-text.ts';
+import { limitText } from './limit-text.ts';
 
 type FieldOf<Code extends BrokerAlarmCode> = (typeof brokerAlarmFields)[Code][number];
 
@@ -68,7 +69,7 @@ const kinds: { readonly [Code in BrokerAlarmCode]: AlarmKind<Code> } = {
   'backup-overdue': {
     name: 'backup',
     severity: 'warning',
-    message: ({ file, time }) => `the backup into ${file} has been due since ${time}`,
+    message: ({ file, time }) => `the backup into ${file} has been due since ${minute(time)}`,
     nextStep: stepForBackup,
   },
   'certificate-expiring': {
@@ -139,7 +140,7 @@ const kinds: { readonly [Code in BrokerAlarmCode]: AlarmKind<Code> } = {
   'drain-active': {
     name: 'drain',
     severity: 'warning',
-    message: 'a drain keeps new clients out; "godwit ctl undrain" ends it',
+    message: 'a drain keeps new clients out',
     nextStep: nextSteps.drain,
   },
   'file-unusable': {
@@ -181,7 +182,7 @@ const kinds: { readonly [Code in BrokerAlarmCode]: AlarmKind<Code> } = {
   'limit-hit': {
     name: null,
     severity: 'warning',
-    message: ({ description, count }) => `${description} ${count} in the last minute.`,
+    message: ({ counter, count }) => `${limitText(counter, count)} (in the last minute)`,
     nextStep: stepAtLimit,
   },
   'load-high': {
@@ -194,28 +195,28 @@ const kinds: { readonly [Code in BrokerAlarmCode]: AlarmKind<Code> } = {
     name: 'login',
     severity: 'warning',
     message: ({ user, count, time }) =>
-      `the certificate of the user ${user} expires on ${day(time)}${andOthers(count)}`,
+      `the certificate of the user "${user}" expires on ${day(time)}${andOthers(count)}`,
     nextStep: stepForUsers,
   },
   'login-certificate-expired': {
     name: 'login',
     severity: 'warning',
     message: ({ user, count, time }) =>
-      `the certificate of the user ${user} expired on ${day(time)}${andOthers(count)}`,
+      `the certificate of the user "${user}" expired on ${day(time)}${andOthers(count)}`,
     nextStep: stepForUsers,
   },
   'login-client-certificate-expiring': {
     name: 'login',
     severity: 'warning',
     message: ({ client, count, time }) =>
-      `the client ${client} uses a certificate that is valid only until ${day(time)}${andOthers(count)}`,
+      `the client "${client}" uses a certificate that is valid only until ${day(time)}${andOthers(count)}`,
     nextStep: 'put a new certificate on the device',
   },
   'login-old-password-expiring': {
     name: 'login',
     severity: 'warning',
     message: ({ user, count, time }) =>
-      `the old password of the user ${user} ends at ${minute(time)}${andOthers(count)}`,
+      `the old password of the user "${user}" ends at ${minute(time)}${andOthers(count)}`,
     nextStep:
       'see "godwit ctl users --expiring"; when a device has its new password, run "godwit ctl change-user NAME --end-old"',
   },
@@ -223,7 +224,7 @@ const kinds: { readonly [Code in BrokerAlarmCode]: AlarmKind<Code> } = {
     name: 'login',
     severity: 'warning',
     message: ({ client, count, time }) =>
-      `the client ${client} still uses an old password, which ends at ${minute(time)}${andOthers(count)}`,
+      `the client "${client}" still uses an old password, which ends at ${minute(time)}${andOthers(count)}`,
     nextStep: 'enter the new password on the device',
   },
   'memory-full': {
@@ -247,61 +248,61 @@ const kinds: { readonly [Code in BrokerAlarmCode]: AlarmKind<Code> } = {
   'queue-blocked': {
     name: 'queue',
     severity: 'warning',
-    message: ({ queue }) => `the queue ${queue} stands still until its oldest job is finished`,
+    message: ({ queue }) => `the queue "${queue}" stands still until its oldest job is finished`,
     nextStep: ({ queue }) =>
       `check that a worker may receive that job, or delete it; see "godwit ctl jobs ${queue}"`,
   },
   'queue-failing': {
     name: 'queue',
     severity: 'warning',
-    message: ({ queue }) => `most recent jobs of the queue ${queue} have failed`,
+    message: ({ queue }) => `most of the recent jobs of the queue "${queue}" have failed`,
     nextStep: ({ queue }) =>
       `remove the cause that "godwit ctl jobs ${queue}" shows; the jobs then go on by themselves`,
   },
   'queue-stalled': {
     name: 'queue',
     severity: 'warning',
-    message: ({ queue }) => `no worker of the queue ${queue} answers its jobs in time`,
+    message: ({ queue }) => `no worker of the queue "${queue}" answers its jobs in time`,
     nextStep: ({ queue }) =>
       `find the jobs with "godwit ctl jobs ${queue}"; restart workers that hang, or raise ackSeconds`,
   },
   'queue-no-worker': {
     name: 'queue',
     severity: 'warning',
-    message: ({ queue }) => `the queue ${queue} has waiting jobs and no worker`,
+    message: ({ queue }) => `the queue "${queue}" has waiting jobs and no worker`,
     nextStep: 'start a worker, or see with "godwit ctl refused" why the workers are turned away',
   },
   'queue-qos0-worker': {
     name: 'queue',
     severity: 'warning',
     message: ({ queue }) =>
-      `a worker takes jobs of the queue ${queue} with QoS 0, which deletes them unconfirmed`,
+      `a worker takes jobs of the queue "${queue}" with QoS 0, which deletes them unconfirmed`,
     nextStep: 'let the worker use QoS 1, and set qos0Workers = "refuse"',
   },
   'queue-almost-full': {
     name: 'queue',
     severity: 'warning',
-    message: ({ queue, percent }) => `the queue ${queue} is ${percent}% full`,
+    message: ({ queue, percent }) => `the queue "${queue}" is ${percent}% full`,
     nextStep: 'start more workers, or raise its bytesMax',
   },
   'queue-dead-letters': {
     name: 'queue',
     severity: 'warning',
     message: ({ queue, count }) =>
-      `the queue ${queue} has ${count} dead ${count === 1 ? 'letter' : 'letters'}`,
+      `the queue "${queue}" has ${count.toLocaleString('en')} dead ${count === 1 ? 'letter' : 'letters'}`,
     nextStep: retryJobs,
   },
   'queue-dead-letters-lost': {
     name: 'queue',
     severity: 'warning',
     message: ({ queue, count }) =>
-      `the queue ${queue} has deleted its oldest ${count} dead letters to make room`,
+      `the queue "${queue}" has deleted ${count.toLocaleString('en')} of its oldest dead letters to make room`,
     nextStep: retryJobs,
   },
   'site-away': {
     name: 'site',
     severity: 'warning',
-    message: ({ user, count }) => `the site ${user} is away${andOthers(count)}`,
+    message: ({ user, count }) => `the site "${user}" is away${andOthers(count)}`,
     nextStep: nextSteps.site,
   },
   'stream-deletes-early': {
@@ -315,7 +316,7 @@ const kinds: { readonly [Code in BrokerAlarmCode]: AlarmKind<Code> } = {
   'storage-not-ready': {
     name: 'storage',
     severity: 'critical',
-    message: ({ state }) => `the storage is ${state}`,
+    message: ({ state }) => `the storage ${state === 'failed' ? 'has' : 'is'} ${state}`,
     nextStep: ({ state }) => (state === 'stalled' ? stepForStall : nextSteps.storage),
   },
 };

@@ -29,6 +29,7 @@ export const fieldMeanings: Readonly<Record<string, string | undefined>> = {
   items: 'The list.',
   key: 'The key of the record.',
   kind: 'What it concerns.',
+  lastAtMs: 'When it last happened.',
   lastOffset: 'The offset of the newest message.',
   limit: 'Items of a page.',
   message: 'The message.',

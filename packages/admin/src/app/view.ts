@@ -17,6 +17,7 @@ import { packetEvents } from '../routes/events/packet-events.ts';
 import { AlarmHistory } from '../stats/alarm-history.ts';
 import { AlarmTimes } from '../stats/alarm-times.ts';
 import { alarmsOf } from '../stats/alarms.ts';
+import { ChartHistory } from '../stats/chart-history.ts';
 import { Sampler } from '../stats/sampler.ts';
 import { SiteAlarms, siteStatesOf } from '../stats/site-alarms.ts';
 import { Stats } from '../stats/stats.ts';
@@ -29,6 +30,7 @@ interface Homes {
 export class View {
   readonly process: ProcessWatch;
   readonly stats: Stats;
+  readonly charts: ChartHistory = new ChartHistory();
   readonly #system: AdminSystem;
   readonly #homes: Homes | undefined;
   readonly #times = new AlarmTimes();
@@ -47,6 +49,7 @@ export class View {
       const alarms = this.alarms();
       if (system.broker.inspector.phase === 'running') {
         history.update(alarms);
+        this.charts.add(sample, alarms);
         system.onAlarms?.(alarms);
       }
       return sample;

@@ -37,7 +37,7 @@ export async function storedSettings(request: HomeRequest): Promise<unknown> {
   return { ...answer, impact };
 }
 
-/** Copies imported users to all homes, or counts the clients of all homes in a dry run. */
+/** Copies a change of many users to all homes, or counts the clients of all homes in a dry run. */
 export function userImport(request: HomeRequest<object, { dryRun?: boolean }>): Promise<unknown> {
   if (!request.input.body.dryRun) return replicated(request);
   const system: AdminSystem = Object.create(request.parts.system);

@@ -11,8 +11,9 @@ import type {
   TrafficQuery,
 } from '@godwit/broker';
 import type { ClientDepartures, RecordedAlarm } from '@godwit/broker/internal';
-import { isReserved } from '@godwit/broker/internal';
+import { causeIdOf, isReserved, joinedSpread, type Spread } from '@godwit/broker/internal';
 import type { Page, PageQuery } from '../http/pager.ts';
+import type { ApiAnswer } from '../routes/api-contract.ts';
 import { banList } from '../routes/settings/ban-routes.ts';
 import { chainedPage } from './chained-page.ts';
 import { firstHome, type HomeAnswer, NoAnswer } from './home-calls.ts';
@@ -106,8 +107,47 @@ export async function alarmHistory(request: HomeRequest<PageQuery>): Promise<obj
   return mergedPage<RecordedAlarm>(answers, (a, b) => b.lastAtMs - a.lastAtMs, query);
 }
 
-export function refusals(request: HomeRequest<PageQuery>): Promise<object> {
-  return sortedPage<RefusalEntry>(request, (a, b) => b.lastAtMs - a.lastAtMs);
+export async function refusals(
+  request: HomeRequest<PageQuery & { causeId?: string }>,
+): Promise<object> {
+  const { causeId } = request.input.query;
+  const page = await sortedPage<RefusalEntry>(request, (a, b) => b.lastAtMs - a.lastAtMs);
+  // A home of version 0.6.0 ignores `causeId`.
+  return {
+    ...page,
+    items: page.items.filter(one => causeId === undefined || causeIdOf(one) === causeId),
+  };
+}
+
+type Causes = ApiAnswer<'get /causes'>;
+
+/** Each client belongs to one home, so the homes' counts add up. */
+export async function causes(request: HomeRequest<PageQuery>): Promise<Causes> {
+  const { limit } = request.input.query;
+  const answers = await request.gather(home =>
+    request.at<Causes>(home).catch(error => {
+      // A home of version 0.6.0 has no such route, and counts as missing.
+      throw home === firstHome ? error : new NoAnswer(home);
+    }),
+  );
+  const all = itemsOf(answers).sort((a, b) => b.lastAtMs - a.lastAtMs);
+  const items = Array.from(
+    Map.groupBy(all, one => one.id),
+    ([id, [first, ...others]]) => ({
+      id,
+      ...others.reduce<Spread>(joinedSpread, first),
+      home: undefined,
+      detail: others.every(one => one.detail === first.detail) ? first.detail : '',
+      isSolved: first.isSolved && others.every(one => one.isSolved),
+      latest: { ...first.latest, home: first.home },
+    }),
+  );
+  const lost = answers.flatMap(({ value }) => value.lost ?? []);
+  return {
+    items: items.slice(0, limit),
+    hasMore: items.length > limit || answers.some(({ value }) => value.hasMore),
+    lost: lost.length === 0 ? null : lost.reduce(joinedSpread),
+  };
 }
 
 export async function traffic(request: HomeRequest<TrafficQuery>): Promise<object> {

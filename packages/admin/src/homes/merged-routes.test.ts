@@ -15,6 +15,7 @@ test('every route is merged, unless the first home knows the whole answer', () =
     .filter(name => !mergedRoute(name) && !ofFirstHome.test(name));
   deepEqual(others, [
     'get /stats',
+    'get /stats/history',
     'get /client-limits',
     'get /remotes',
     'get /users',

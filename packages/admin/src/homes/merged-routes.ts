@@ -28,6 +28,7 @@ import {
 import {
   alarmHistory,
   bans,
+  causes,
   clients,
   departures,
   groups,
@@ -65,6 +66,7 @@ const answers: Readonly<Partial<Record<RouteName, Answer>>> = {
   'get /retained': chained,
   'get /retained/tree': topicTree,
   'get /refused': refusals,
+  'get /causes': causes,
   'get /traffic': traffic,
   'get /bans': bans,
   'get /tenants': tenants,
@@ -89,6 +91,7 @@ const answers: Readonly<Partial<Record<RouteName, Answer>>> = {
   'post /users/{name}/recheck': recheck,
   'post /users/import': replicated,
   'post /users-csv': userImport,
+  'patch /users': userImport,
   'post /users/{name}/certificates': replicated,
   'delete /users/{name}/certificates': replicated,
   'post /settings': storedSettings,

@@ -4,6 +4,7 @@ import type { Context, Hono } from 'hono';
 import type { AdminSystem } from '../admin-system.ts';
 import type { Alarm } from '../alarms/alarm.ts';
 import type { ProcessWatch } from '../metrics/process-watch.ts';
+import type { ChartHistory } from '../stats/chart-history.ts';
 import type { Stats } from '../stats/stats.ts';
 import type { Access } from './access.ts';
 import type { AuditLog } from './audit-log.ts';
@@ -22,7 +23,7 @@ export interface AppParts {
   readonly pager: Pager;
   readonly process: ProcessWatch;
   readonly stats: Stats;
-  readonly view: { alarms(): readonly Alarm[] };
+  readonly view: { alarms(): readonly Alarm[]; readonly charts: ChartHistory };
   /** Folder of the dashboard; undefined for none. */
   readonly pages: string | undefined;
 }

@@ -15,10 +15,12 @@ import { messageRoutes } from './message-routes.ts';
 import { offlineRoute } from './offline-route.ts';
 import { passwordRoute } from './password-route.ts';
 import { queueRoutes } from './queue-routes.ts';
+import { refusalRoutes } from './refusal-routes.ts';
 import { retainedUndoRoutes } from './retained-undo-routes.ts';
 import { serverRoutes } from './server-routes.ts';
 import { banRoutes } from './settings/ban-routes.ts';
 import { configRoutes } from './settings/config-routes.ts';
+import { manyUsersRoute } from './settings/many-users-route.ts';
 import { ruleSetRoutes } from './settings/rule-set-routes.ts';
 import { schemaRoutes } from './settings/schema-routes.ts';
 import { settingRoutes } from './settings/setting-routes.ts';
@@ -36,12 +38,12 @@ export const routesBySubject = {
   'Cluster and maintenance': [...clusterRoutes, ...maintenanceRoutes],
   Clients: [...clientRoutes, offlineRoute, ...groupRoutes],
   Tenants: tenantRoutes,
-  Troubleshooting: [...diagnosisRoutes, ...deliveryRoutes],
+  Troubleshooting: [...refusalRoutes, ...diagnosisRoutes, ...deliveryRoutes],
   Messages: [...messageRoutes, ...retainedUndoRoutes],
   Flows: flowRoutes,
   Streams: streamRoutes,
   'Work queues': queueRoutes,
-  Users: [...userRoutes, ...userCertificateRoutes, ...userCsvRoutes],
+  Users: [...userRoutes, manyUsersRoute, ...userCertificateRoutes, ...userCsvRoutes],
   'Access rules and bans': [
     ...ruleSetRoutes,
     ...banRoutes,

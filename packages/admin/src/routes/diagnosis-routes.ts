@@ -1,29 +1,24 @@
-/** Routes that find and contain trouble: refusals, busy clients and their limits, certificates. */
+/** Routes that find and contain trouble: busy clients and their limits, certificates. */
 
 import { isDeepStrictEqual } from 'node:util';
-import type { ClientLimitRule, RefusalEntry } from '@godwit/broker';
+import type { ClientLimitRule } from '@godwit/broker';
 import {
   clientLimitFault,
   clientLimitKinds,
   clientLimitNames,
   clientLimitRanges,
-  refusalKinds,
   tenantOnlyLimitNames,
   trafficCounters,
 } from '@godwit/broker/internal';
-import { parseTopicFilter, topicMatchesFilter } from '@godwit/protocol';
 import { z } from 'zod';
 import { noteChanges } from '../audit-entry.ts';
-import type { CertificateAnswer, ClientLimitAnswer, RefusedAnswer } from '../broker-answers.ts';
+import type { CertificateAnswer, ClientLimitAnswer } from '../broker-answers.ts';
 import { certificateState, certificateStates } from '../certificates.ts';
 import { Problem } from '../http/problem.ts';
 import { route } from '../http/route.ts';
 import type { SettingName } from '../setting-store.ts';
-import { topicSearch } from '../wording/search.ts';
-import { rulePlace } from './fields/rule-place-field.ts';
 import { home } from './home-field.ts';
-import { missingRights } from './missing-rights.ts';
-import { pageOf, pageQuery } from './paging.ts';
+import { pageQuery } from './paging.ts';
 import { changeSettings } from './settings/setting-routes.ts';
 
 const name = z.string().max(65_535);
@@ -47,47 +42,6 @@ const rule = z.strictObject({
   ),
 });
 
-export const refusal = z.object({
-  kind: z.enum(refusalKinds),
-  cause: z.string().describe('See the reference of codes.'),
-  mistake: z.string().optional().describe('The exact mistake; see the reference of codes.'),
-  reason: z.string(),
-  advice: z.string().describe('What to change.'),
-  ...client,
-  topic: z.string(),
-  detail: z.string().describe('The exact fault, such as the rule or the schema’s error.'),
-  logins: z
-    .array(z.string())
-    .optional()
-    .describe('Why a login was refused; see the reference of codes.'),
-  rulePlace,
-  willTopic: z.string().optional().describe('The topic of a refused will.'),
-  sessionOwner: z.string().optional().describe('The other user to whom the session belongs.'),
-  topics: z
-    .array(z.string())
-    .optional()
-    .describe('The last 32 refused topics, if there are several.'),
-  hasMoreTopics: z.boolean().optional().describe('`topics` lacks earlier topics.'),
-  isUserAdded: z.boolean().optional().describe('The unknown user has been added since.'),
-  count: z.int(),
-  firstAtMs: z.number(),
-  lastAtMs: z.number().describe('When it last happened.'),
-  missing: z
-    .array(
-      z.object({
-        action: z.string(),
-        topic: z.string(),
-        deniedBy: z
-          .string()
-          .nullable()
-          .describe('The place of the rule that denies it; null if no rule allows it.'),
-        rulePlace,
-      }),
-    )
-    .optional()
-    .describe('The rights that the client lacks now; empty if the rules now allow the request.'),
-}) as z.ZodType<RefusedAnswer>;
-
 const settingOf = ({ kind, value }: ClientLimitRule): SettingName => ({
   kind: 'client-limits',
   name: `${kind}:${value}`,
@@ -100,87 +54,7 @@ function shapeOf<Key extends string, Schema>(
   return Object.fromEntries(keys.map(key => [key, schemaOf(key)])) as Record<Key, Schema>;
 }
 
-function textsOf({
-  clientId,
-  username,
-  address,
-  topic,
-  topics = [],
-  detail,
-}: RefusalEntry): string[] {
-  // A device whose certificate was refused has its name only in the detail.
-  return [clientId || detail, username ?? '', address, topic, ...topics];
-}
-
-/** Whether a text of a refusal is `whole`. The broker cuts such texts after 256 characters. */
-function standsFor(kept: string, whole: string): boolean {
-  return kept === whole || (kept.length > 256 && whole.startsWith(kept.slice(0, 255)));
-}
-
-/** The filter that somebody means who uses `*` as a wildcard. */
-function withWildcards(filter: string): string {
-  return filter.replace(/[^/]*\*$/, '#').replace(/[^/]*\*(?=\/)/g, '+');
-}
-
-function isAbout(
-  { kind, mistake, topic, topics = [], willTopic = '' }: RefusalEntry,
-  wanted: string,
-): boolean {
-  const meant = mistake === 'star-in-filter' ? withWildcards(topic) : topic;
-  const parsed = kind === 'subscribe' ? parseTopicFilter(meant) : null;
-  if (parsed && topicMatchesFilter(wanted, parsed.filter)) return true;
-  return [topic, willTopic, ...topics].some(one => standsFor(one, wanted));
-}
-
 export const diagnosisRoutes = [
-  route({
-    method: 'get',
-    path: '/refused',
-    summary: 'Recent refusals, forced disconnects and dropped messages, newest first.',
-    scope: 'read',
-    query: z.strictObject({
-      limit: pageQuery.limit,
-      offset: pageQuery.offset,
-      kind: z.enum(refusalKinds).optional(),
-      search: name
-        .optional()
-        .describe('Part of a client identifier, user name, address or topic, or a topic filter.'),
-      find: name.optional().describe('Like `search`, but in any case.'),
-      clientId: name.optional().describe('Exactly this client.'),
-      topic: name
-        .optional()
-        .describe('Messages and wills on this topic, and filters that match it.'),
-      missing: z
-        .stringbool()
-        .optional()
-        .describe('Adds `missing` to the refusals by access rules.'),
-    }),
-    answer: pageOf(refusal),
-    async run({ query }, system) {
-      const { kind, search = '', find = '', clientId, topic, offset, limit, missing } = query;
-      await system.broker.refusals.record.restored;
-      const found = system.broker.refusals
-        .list()
-        .filter(one => kind === undefined || one.kind === kind)
-        .filter(one => clientId === undefined || standsFor(one.clientId, clientId))
-        .filter(one => topic === undefined || isAbout(one, topic))
-        .filter(one => textsOf(one).some(topicSearch(search, true)))
-        .filter(one => textsOf(one).some(topicSearch(find)));
-      const end = offset + limit;
-      const items: RefusedAnswer[] = [];
-      for (const one of found.slice(offset, end)) {
-        const isUserAdded =
-          one.logins?.includes('unknown-user') &&
-          system.users?.get(one.username ?? '') !== undefined;
-        items.push({
-          ...one,
-          ...(isUserAdded && { isUserAdded }),
-          ...(missing && { missing: await missingRights(one, system) }),
-        });
-      }
-      return { items, next: end < found.length ? end : null };
-    },
-  }),
   route({
     method: 'get',
     path: '/traffic',

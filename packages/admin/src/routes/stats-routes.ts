@@ -1,6 +1,8 @@
 /** Routes for per-second statistics and alarms. */
 
 import { z } from 'zod';
+import { factsOfSubject } from '../alarms/alarm-subject.ts';
+import { pastText } from '../alarms/past-text.ts';
 import type { EventSource } from '../http/events.ts';
 import { route } from '../http/route.ts';
 import type { Sample } from '../stats/sampler.ts';
@@ -63,6 +65,37 @@ export const statsRoutes = [
   }),
   route({
     method: 'get',
+    path: '/stats/history',
+    summary:
+      'The charts of a longer period, with the alarms of each step. They begin anew after a restart.',
+    scope: 'read',
+    query: z.strictObject({
+      period: z
+        .enum(['hour', 'day', 'week'])
+        .default('day')
+        .describe('In steps of 10 seconds, 2 minutes or 15 minutes.'),
+    }),
+    answer: z.object({
+      stepMs: z.int().describe('The length of a step.'),
+      series: z.array(z.string()).describe('The names of the `values`.'),
+      items: z.array(
+        z.object({
+          atMs: z.int().describe('The start of the step.'),
+          values: z
+            .array(z.number().nullable())
+            .describe('The mean of each series, but the peak of drops and of 99th percentiles.'),
+          severity: z
+            .enum(['warning', 'critical'])
+            .nullable()
+            .describe('That of the worst alarm; null without one.'),
+          alarms: z.array(z.string()).describe('Up to four alarms, in words.'),
+        }),
+      ),
+    }),
+    run: ({ query }, _, { view }) => view.charts.read(query.period),
+  }),
+  route({
+    method: 'get',
     path: '/homes',
     summary: 'The load of each home in the last second; empty unless there are several homes.',
     scope: 'read',
@@ -105,7 +138,12 @@ export const statsRoutes = [
     async run({ query }, { broker }, { pager }) {
       const { alarms, restored } = broker.refusals.record;
       await restored;
-      const items = alarms.list().map(({ subject: _, ...alarm }) => alarm);
+      const items = alarms.list().map(({ subject, ...alarm }) => ({
+        ...alarm,
+        ...(alarm.state !== 'raised' && {
+          summary: pastText({ ...alarm, facts: factsOfSubject(subject) }),
+        }),
+      }));
       items.sort((a, b) => b.lastAtMs - a.lastAtMs);
       return pager.page({ name: 'alarms', items: () => items }, query);
     },

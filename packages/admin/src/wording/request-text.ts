@@ -52,6 +52,7 @@ const phrases = {
   'post /users/{name}/certificates': 'issued/issue a certificate for the user $1',
   'delete /users/{name}/certificates': 'revoked/revoke a certificate of the user $1',
   'post /users/{name}/recheck': 'rechecked/recheck the clients of the user $1',
+  'patch /users': 'changed/change several users',
   'patch /users/{name}': 'changed/change the user $1',
   'delete /users/{name}': 'removed/remove the user $1',
   'post /schemas/{name}/test': 'tried/try the schema $1',

@@ -38,6 +38,12 @@ export class ApiError extends Error {
   }
 }
 
+/** For `catch`: turns the answer 404 into null. */
+export function nullIfMissing(error: unknown): null {
+  if (error instanceof ApiError && error.status === 404) return null;
+  throw error;
+}
+
 export class AdminClient {
   readonly #url: URL;
   #credentials: Readonly<Record<string, string>>;

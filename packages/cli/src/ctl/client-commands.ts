@@ -1,16 +1,15 @@
 /** The `ctl` commands for clients and sessions. */
 
-import type { ApiQuery } from '@godwit/admin/internal';
 import { UsageError } from '../usage-error.ts';
 import {
   assignments,
   type CtlCommand,
-  type CtlValues,
   listing,
   option,
   paging,
   print,
   queryOf,
+  queryWithAttributes,
   readList,
   repeated,
   say,
@@ -19,23 +18,6 @@ import { presenceCommand } from './presence-command.ts';
 import { removalOptions, removeMany } from './remove-many.ts';
 
 const expected = (text: string): Error => new UsageError(`${text}: expected path=value`);
-
-function clientQuery({ attr = [], ...values }: CtlValues): ApiQuery<'get /clients'> {
-  return { ...queryOf(values), attr: assignments(attr as readonly string[], expected) };
-}
-
-const subscriptions = {
-  usage: 'subscriptions [clientId]',
-  summary: 'subscriptions of one client, or of all',
-  columns: ['filter', 'qos', 'noLocal', 'retainAsPublished', 'identifier', 'clientId'],
-  options: paging,
-} as const;
-const allSubscriptions = listing({ ...subscriptions, route: 'get /subscriptions' });
-const ownSubscriptions = listing({
-  ...subscriptions,
-  route: 'get /clients/{clientId}/subscriptions',
-  argument: 'clientId',
-});
 
 const silentHelp = 'send no DISCONNECT, so that every client library reconnects';
 
@@ -68,7 +50,7 @@ export const clientCommands: readonly CtlCommand[] = [
       option('--sort <field>', 'as queuedMessages or outboundBytes'),
       option('--descending <bool>', 'the largest first: true'),
     ],
-    query: clientQuery,
+    query: queryWithAttributes,
     row({ connection, departure, ...row }) {
       const peer = connection ?? departure;
       const left = departure && new Date(departure.atMs).toISOString();
@@ -122,9 +104,22 @@ export const clientCommands: readonly CtlCommand[] = [
     row: ({ message, ...row }) => ({ ...row, ...message }),
   }),
   {
-    ...allSubscriptions,
-    run: (api, given, values) =>
-      (given[0] === undefined ? allSubscriptions : ownSubscriptions).run(api, given, values),
+    usage: 'subscriptions [clientId]',
+    summary: 'subscriptions of one client, or of all',
+    options: paging,
+    run(api, given, values) {
+      const route =
+        given[0] === undefined ? 'get /subscriptions' : 'get /clients/{clientId}/subscriptions';
+      const columns = [
+        'filter',
+        'qos',
+        'noLocal',
+        'retainAsPublished',
+        'identifier',
+        'clientId',
+      ] as const;
+      return listing({ ...this, route, argument: 'clientId', columns }).run(api, given, values);
+    },
   },
   listing({
     usage: 'attributes <clientId>',
@@ -196,7 +191,7 @@ export const clientCommands: readonly CtlCommand[] = [
     async run(api, _, { owner, anonymous, queuedMin = '0', ...values }) {
       if (!/^\d+$/.test(String(queuedMin)))
         throw new UsageError(`--queued-min ${String(queuedMin)}: expected a number of messages`);
-      const query = { ...clientQuery(values), connected: false };
+      const query = { ...queryWithAttributes(values), connected: false };
       const { items } = await readList(api, 'get /clients', { query }, { all: true });
       const owned = items.filter(
         item =>

@@ -10,6 +10,7 @@ import type {
   RequestParts,
 } from '@godwit/admin/internal';
 import { append } from '../arguments/append.ts';
+import { UsageError } from '../usage-error.ts';
 import type { AdminClient } from './admin-client.ts';
 import { type Row, table } from './table.ts';
 
@@ -60,6 +61,14 @@ export function queryOf(values: CtlValues): Record<never, never> {
     ([name, value]) => value !== undefined && !ours.includes(name),
   );
   return Object.fromEntries(texts.map(([name, value]) => [name, String(value)]));
+}
+
+/** Like {@link queryOf}, for a command with the repeatable option `--attr`. */
+export function queryWithAttributes({ attr = [], ...values }: CtlValues): {
+  attr: Readonly<Record<string, string>>;
+} {
+  const fault = (text: string): Error => new UsageError(`${text}: expected path=value`);
+  return { ...queryOf(values), attr: assignments(attr as readonly string[], fault) };
 }
 
 /** Puts a value from the command line into a request. The server checks it, and words the error. */

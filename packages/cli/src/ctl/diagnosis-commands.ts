@@ -45,6 +45,7 @@ export const diagnosisCommands: readonly CtlCommand[] = [
     options: [
       option('--kind <kind>', 'connect, disconnect, publish, subscribe or drop'),
       option('--client-id <id>', 'exactly this client'),
+      option('--cause-id <id>', 'the clients of one row of "godwit ctl problems"'),
       option('--topic <topic>', 'this topic, and the filters that match it'),
       ...paging,
     ],

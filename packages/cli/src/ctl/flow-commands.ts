@@ -15,7 +15,9 @@ const actions = [
   ['clear-dead', 'delete /flows/{name}/dead-letters', 'dead letters deleted'],
 ] as const;
 
-const columns = ['name', 'state', 'waiting', 'behind', 'per second', 'dead', 'room', 'remote'];
+// Scripts know the column of the free space as ROOM.
+const room = process.stdout.isTTY ? 'free space' : 'room';
+const columns = ['name', 'state', 'waiting', 'behind', 'per second', 'dead', room, 'remote'];
 
 const act: CtlCommand['run'] = async (api, [name, action], values): Promise<void> => {
   const { json } = values;
@@ -136,7 +138,7 @@ function rowOf(flow: FlowInfo): Row {
     behind: duration(flow.behindSeconds),
     'per second': grouped(flow.perSecond),
     dead: grouped(flow.deadLetters),
-    room: `${Math.round(flow.room * 100)}%`,
+    [room]: `${Math.round(flow.room * 100)}%`,
     remote: flow.error === null ? '' : flow.error + retry,
   };
 }

@@ -10,6 +10,7 @@ import {
   ruleLimits,
 } from '@godwit/admin/wording';
 import { promptedPassword } from '../password-prompt.ts';
+import { confirm } from '../questions.ts';
 import { UsageError } from '../usage-error.ts';
 import { type AdminClient, ApiError } from './admin-client.ts';
 import {
@@ -20,8 +21,10 @@ import {
   option,
   paging,
   print,
+  queryWithAttributes,
   repeated,
   say,
+  userInput,
 } from './ctl-command.ts';
 import { keepOldOption, keptUntilMs } from './keep-old.ts';
 import { table } from './table.ts';
@@ -29,6 +32,12 @@ import { table } from './table.ts';
 type Rule = Readonly<Record<string, unknown>>;
 
 const presetNames = presets.flatMap(({ name }) => name ?? []).join(', ');
+
+const filterOptions = [
+  option('--search <text>', 'part of the name'),
+  option('--group <name>', 'only the users in this group'),
+  repeated('--attr <name=value>', 'only the users with this attribute'),
+];
 
 const fieldOptions = [
   option('--generate', 'make a random password and print it; its logins are much faster'),
@@ -52,9 +61,10 @@ export const userCommands: readonly CtlCommand[] = [
     columns: ['name', 'groups', 'note'],
     options: [
       ...paging,
-      option('--search <text>', 'part of the name'),
+      ...filterOptions,
       option('--expiring', 'only users whose certificate or old password ends soon'),
     ],
+    query: queryWithAttributes,
     row: row => ({ ...row, note: noteOf(row) }),
   }),
   {
@@ -111,6 +121,21 @@ export const userCommands: readonly CtlCommand[] = [
     },
   },
   {
+    usage: 'change-users',
+    summary: 'changes all stored users that match, after asking',
+    options: [
+      ...filterOptions,
+      option('--disable', 'refuse their logins, and keep their sessions'),
+      option('--enable', 'undo --disable'),
+      repeated('--add-group <name>', 'a group that they join'),
+      repeated('--remove-group <name>', 'a group that they leave'),
+      repeated('--set-attr <name=value>', 'an attribute to set; name= removes it'),
+      option('--dry-run', 'only count'),
+      option('-y, --yes', 'do not ask'),
+    ],
+    run: (api, _, values) => changeUsers(api, values),
+  },
+  {
     usage: 'remove-user <name>',
     summary: 'removes a user, whose clients are disconnected and whose sessions end',
     async run(api, [name]) {
@@ -124,6 +149,33 @@ export const userCommands: readonly CtlCommand[] = [
     },
   },
 ];
+
+async function changeUsers(api: AdminClient, values: CtlValues): Promise<void> {
+  const { search, group, attr, disable, enable, addGroup, removeGroup, setAttr, json } = values;
+  if (disable && enable) throw new UsageError('expected either --disable or --enable');
+  if (!(search || group || attr)) throw new UsageError('expected --search, --group or --attr');
+  if (!(disable || enable || addGroup || removeGroup || setAttr))
+    throw new UsageError('expected --disable, --enable, --add-group, --remove-group or --set-attr');
+  const fault = (text: string): Error => new UsageError(`--set-attr ${text}: expected name=value`);
+  const attributes = Object.entries(assignments((setAttr ?? []) as string[], fault));
+  const body: ApiBody<'patch /users'> = {
+    where: queryWithAttributes({ search, group, attr }),
+    disabled: disable || enable ? Boolean(disable) : undefined,
+    addGroups: userInput(addGroup),
+    removeGroups: userInput(removeGroup),
+    attributes: Object.fromEntries(attributes.map(([name, value]) => [name, value || null])),
+  };
+  const plan = await api.call('patch /users', { body: { ...body, dryRun: true } });
+  const { matched, changed, disconnected = 0 } = plan;
+  if (!json)
+    say(
+      `Users that match: ${matched}; to change: ${changed}. Clients to disconnect: ${disconnected}.`,
+    );
+  if (values.dryRun || changed === 0 || !(values.yes || (await confirm('--yes', 'Change them?'))))
+    return json ? print(plan) : say('Nothing was changed.');
+  const answer = await api.call('patch /users', { body: { ...body, matched } });
+  return json ? print(answer) : say(`Users changed: ${answer.changed}.`);
+}
 
 async function passwordOf(
   api: AdminClient,

@@ -158,7 +158,7 @@ test('a home leaves only when its part has neither messages nor dead letters', a
   await world.publish('a', 'bad', 'c');
   await setHomes(world.store, ['0', '1']);
   await world.clock.advance(10_000);
-  match(world.flows.alarms()[0].message, /home 2 cannot leave, .* f has 3 undelivered/);
+  match(world.flows.alarms()[0].message, /home 2 cannot leave, .* "f" has 3 undelivered/);
   deepEqual(await delivered(world), onAll('a', 'c'));
   deepEqual(codesOf(world), ['flow-holds-home', 'flow-dead-letters']);
   await world.run(world.flows.clearDeadLetters('f'));

@@ -28,54 +28,56 @@ export interface FlowAlarm {
 /** A flow with less of its `bytesMax` free raises an alarm. */
 const roomMin = 0.1;
 
-export const copyAdvice: string =
-  'the data was copied, restored or moved; run "godwit ctl flows continue" if this broker ' +
-  'replaces the original, or "godwit ctl flows new" if it is a copy';
+const copyCause = 'the data was copied, restored or moved';
+const copyStep =
+  'run "godwit ctl flows continue" if this broker replaces the original, or "godwit ctl flows new" if it is a copy';
+export const copyAdvice: string = `${copyCause}; ${copyStep}`;
 
 const wordings: { readonly [Code in keyof Facts]: (facts: Facts[Code]) => FlowAlarm } = {
   'flow-all-paused': () => ({
     severity: 'critical',
-    message: `all flows are paused: ${copyAdvice}`,
+    message: `all flows are paused: ${copyCause}`,
+    nextStep: copyStep,
   }),
   'flow-gone': ({ flow, count }) => ({
     severity: 'warning',
-    message: `flow ${flow} has left the configuration with ${count} messages waiting`,
+    message: `flow "${flow}" has left the configuration with ${counted(count, 'message')} waiting`,
   }),
   'flow-error': ({ flow, state, error }) => ({
     severity: state === 'waiting' ? 'warning' : 'critical',
-    message: `flow ${flow} ${state === 'failed' ? 'has' : 'is'} ${state}: ${error}`,
+    message: `flow "${flow}" ${state === 'failed' ? 'has' : 'is'} ${state}: ${error}`,
   }),
   'flow-paused': ({ flow }) => ({
     severity: 'warning',
-    message: `flow ${flow} was paused by an operator`,
+    message: `flow "${flow}" was paused by an operator`,
     nextStep: `run "godwit ctl flow ${flow} resume"`,
   }),
   'flow-dropping': ({ flow, count }) => ({
     severity: 'critical',
-    message: `flow ${flow} drops messages (${count} so far)`,
+    message: `flow "${flow}" drops messages (${count.toLocaleString('en')} so far)`,
   }),
   'flow-almost-full': ({ flow, percent }) => ({
     severity: percent >= 100 ? 'critical' : 'warning',
-    message: `flow ${flow} is almost full: ${100 - percent}% of bytesMax is free`,
+    message: `flow "${flow}" is ${percent >= 100 ? 'full' : 'almost full'}: ${100 - percent}% of bytesMax is free`,
   }),
   'flow-dead-letters': ({ flow, count }) => ({
     severity: 'warning',
-    message: `flow ${flow} has ${count} dead ${count === 1 ? 'letter' : 'letters'}`,
+    message: `flow "${flow}" has ${counted(count, 'dead letter')}`,
     nextStep: retryStep(flow),
   }),
   'flow-dead-letters-lost': ({ flow, count }) => ({
     severity: 'critical',
-    message: `flow ${flow} has lost its ${count} oldest dead letters`,
+    message: `flow "${flow}" has lost ${count.toLocaleString('en')} of its oldest dead letters`,
     nextStep: retryStep(flow),
   }),
   'flow-target-lost': ({ flow, count }) => ({
     severity: 'critical',
-    message: `the target of flow ${flow} has lost up to ${count} ${count === 1 ? 'message' : 'messages'} that it had acknowledged`,
+    message: `the target of flow "${flow}" has lost up to ${counted(count, 'message')} that it had acknowledged`,
     nextStep: `check the target's persistence and replication, unless it was restored from a backup; "godwit ctl flow ${flow} resume" ends this alarm`,
   }),
   'flow-holds-home': ({ flow, home, count }) => ({
     severity: 'warning',
-    message: `home ${home} cannot leave, because flow ${flow} has ${count} undelivered ${count === 1 ? 'message' : 'messages'} there`,
+    message: `home ${home} cannot leave, because flow "${flow}" has ${counted(count, 'undelivered message')} there`,
     nextStep: `let the flow deliver its backlog, and retry or delete its dead letters; "godwit ctl flow ${flow}" shows both`,
   }),
 };
@@ -104,4 +106,8 @@ export function* alarmsOf(report: FlowReport): Generator<FlowAlarm> {
 
 function retryStep(flow: string): string {
   return `remove the cause that "godwit ctl dead ${flow}" shows, and run "godwit ctl retry ${flow}"`;
+}
+
+function counted(count: number, noun: string): string {
+  return `${count.toLocaleString('en')} ${noun}${count === 1 ? '' : 's'}`;
 }

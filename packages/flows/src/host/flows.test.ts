@@ -13,7 +13,7 @@ describe('a flow whose target is down', () => {
     await world.publish(numbers(2500), {}, 120_000);
     const { state, waitingMessages, behindSeconds } = world.status;
     deepEqual([state, waitingMessages, behindSeconds], ['waiting', 2500, 120]);
-    equal(world.alarms, 'flow f is waiting: r: no route for (hidden)');
+    equal(world.alarms, 'flow "f" is waiting: r: no route for (hidden)');
     equal(world.remote.connections, 8);
     world.remote.mode = 'up';
     await world.drained();
@@ -113,7 +113,7 @@ describe('dead letters', () => {
     const time = new Date(world.clock.wallMs()).toISOString();
     await world.publish(['{"y":1}'], { topic: 'a/%23' }, 500);
     await world.restart();
-    equal(world.alarms, 'flow f has 1 dead letter');
+    equal(world.alarms, 'flow "f" has 1 dead letter');
     await world.reload({ payload: 'topic + " " + time' }, other);
     const { lastNumber } = world.broker.reader('other').stats;
     equal(await world.run(world.flows.retry('f')), 1);
@@ -171,7 +171,7 @@ describe('dead letters', () => {
       [world.status.deadLetters, world.status.counts.dropped, world.remote.payloads.length],
       [10, 1, 1],
     );
-    match(world.alarms, /has lost its 1 oldest dead letters/);
+    match(world.alarms, /has lost 1 of its oldest dead letters/);
   });
 
   it('leave the disk once they are retried', async () => {
@@ -215,7 +215,7 @@ describe('steering a flow', () => {
     await world.run(world.flows.setPaused('f', true));
     await world.restart();
     await world.publish(['1', '2']);
-    equal(world.alarms, 'flow f was paused by an operator');
+    equal(world.alarms, 'flow "f" was paused by an operator');
     equal(await world.run(world.flows.skip('f')), 2);
     equal(world.alarms, '');
     await world.run(world.flows.setPaused('f', false));
@@ -273,7 +273,7 @@ describe('a flow in trouble', () => {
     world.breakdowns = 2;
     await world.reload({});
     await world.publish(['1']);
-    equal(world.alarms, 'flow f has failed: died');
+    equal(world.alarms, 'flow "f" has failed: died');
     await world.drained();
     deepEqual([world.remote.payloads, world.alarms], [['1'], '']);
   });

@@ -157,7 +157,7 @@ describe('a streak of refusals', () => {
       await world.clock.advance(60_000);
       match(
         world.alarms,
-        /^flow f is paused: the target refused \d+ messages in a row: no, \(hidden\)$/,
+        /^flow "f" is paused: the target refused \d+ messages in a row: no, \(hidden\)$/,
       );
       world.remote.answer = () => null;
       await world.drained();
@@ -201,7 +201,7 @@ describe('a streak of refusals', () => {
     );
     match(
       world.alarms,
-      /^flow f is paused: the rule failed on \d+ messages in a row: payload: payload.tmep is missing$/,
+      /^flow "f" is paused: the rule failed on \d+ messages in a row: payload: payload.tmep is missing$/,
     );
     ok(world.log.length === 1, world.log.join());
     await world.reload({ payload: 'payload.temp' });

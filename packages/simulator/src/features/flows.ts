@@ -49,7 +49,7 @@ export function flows(plant: Plant): Feature {
         .map(number => `acknowledged and lost: the flow never wrote reading ${number}`);
     },
     async finish() {
-      if (running().list()[0].deadLetters > 0) await expectAlarm(world, /flow out .*dead/);
+      if (running().list()[0].deadLetters > 0) await expectAlarm(world, /flow "out" .*dead/);
       await world.run(running().clearDeadLetters('out'));
     },
   };

@@ -87,9 +87,9 @@ export class Queues implements Feature {
     const { world } = this.#plant;
     const { queues } = world.first!.server.broker;
     this.end();
-    if (queues.list()[0].deadLetters > 0) await expectAlarm(world, /queue jobs .*dead/);
+    if (queues.list()[0].deadLetters > 0) await expectAlarm(world, /queue "jobs" .*dead/);
     if (queues.list()[0].isFailing) {
-      await expectAlarm(world, /jobs of the queue jobs have failed/);
+      await expectAlarm(world, /jobs of the queue "jobs" have failed/);
       await world.run(queues.purge('jobs'));
     }
     await world.run(queues.clearDeadLetters('jobs'));

@@ -1,7 +1,7 @@
 /** The contract of the routes that stream server-sent events. `admin-app.ts` serves them. */
 import { z } from 'zod';
-import { refusal } from '../diagnosis-routes.ts';
 import { home } from '../home-field.ts';
+import { refusal } from '../refusal-routes.ts';
 import { sample } from '../stats-routes.ts';
 import { traceQuery } from './trace-events.ts';
 

@@ -26,6 +26,10 @@ export const recordedAlarmAnswer = z.object({
   code: z.string().optional().describe('The code of an alarm, or `start-unclean`.'),
   severity: z.enum(['warning', 'critical']),
   message: z.string().describe('What was wrong, at its worst.'),
+  summary: z
+    .string()
+    .optional()
+    .describe('The alarm in the past tense, once it is no longer raised.'),
   nextStep: z.string().optional().describe('What to do about it.'),
   state: z
     .enum(['raised', 'cleared', 'interrupted'])

@@ -1,5 +1,6 @@
 /** Lists the stored users and those of password files, with a summary of what each may do. */
 import type { ConnectRequest } from '@godwit/broker';
+import { z } from 'zod';
 import type { AdminSystem, UserInfo } from '../../admin-system.ts';
 import type { UserAnswer } from '../../broker-answers.ts';
 import type { List } from '../../http/pager.ts';
@@ -12,8 +13,17 @@ const topicsShownMax = 3;
 /** Users that are counted before other work gets a turn. */
 const countedAtOnce = 5000;
 
-interface UserQuery {
-  readonly search?: string | undefined;
+/** The conditions that select users, in a list and for a change of many. All must hold. */
+export const userFilter = z.strictObject({
+  search: z.string().optional().describe('Part of the name.'),
+  group: z.string().optional().describe('A group that the user is in.'),
+  attr: z
+    .record(z.string(), z.string())
+    .optional()
+    .describe('Values of attributes; in a query, as `attr.site=north`.'),
+});
+
+interface UserQuery extends z.infer<typeof userFilter> {
   readonly expiring?: boolean | undefined;
   readonly sort?: 'name' | undefined;
 }
@@ -26,11 +36,18 @@ export function userList(system: AdminSystem, query: UserQuery): List<NamedUser>
   const search = query.search?.toLowerCase() ?? '';
   const isExpiring = (one: UserInfo): boolean =>
     one.oldPassword !== undefined || endsOfUser(one, system.clock.wallMs()).length > 0;
+  const { group, expiring, attr = {} } = query;
+  const attributes = Object.entries(attr);
+  const needsRecord = expiring || group !== undefined || attributes.length > 0;
+  const fits = (one: UserInfo): boolean =>
+    (!expiring || isExpiring(one)) &&
+    (group === undefined || one.groups.includes(group)) &&
+    attributes.every(([name, value]) => one.attributes?.[name] === value);
   const isWanted = (one: NamedUser): boolean =>
     one.name.toLowerCase().includes(search) &&
-    (!query.expiring ||
-      (system.users?.hasEnds !== false && infosOf(system, [one]).some(isExpiring)));
-  const size = search === '' && !query.expiring ? (system.users?.size ?? 0) : 0;
+    !(expiring && system.users?.hasEnds === false) &&
+    (!needsRecord || infosOf(system, [one]).some(fits));
+  const size = search === '' && !needsRecord ? (system.users?.size ?? 0) : 0;
   // A large store need not be walked if all of its users are wanted.
   const known = size > sortedMax ? size : 0;
   const found: NamedUser[] = [];

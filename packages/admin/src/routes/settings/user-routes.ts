@@ -10,7 +10,7 @@ import { changeOf, refuseFileUser, storeOf, storeWith } from '../../users/user-c
 import { done } from '../done.ts';
 import { pageQuery } from '../paging.ts';
 import { lifetime, oldPasswordUntilMs, userCertificate } from './credential-fields.ts';
-import { infosOf, loginOf, sortedMax, userList, withAccess } from './user-list.ts';
+import { infosOf, loginOf, sortedMax, userFilter, userList, withAccess } from './user-list.ts';
 
 const importedMax = 10_000;
 const text = z.string().min(1).max(65_535);
@@ -89,6 +89,8 @@ export const userRoutes = [
         .describe('Only users who have an old password, or whose certificate ends soon.'),
       sort: z.literal('name').optional().describe(`Applies to at most ${sortedMax} matches.`),
       access: z.stringbool().optional().describe('Adds `access` to each user.'),
+      group: userFilter.shape.group,
+      attr: userFilter.shape.attr,
     }),
     answer: z.object({
       items: z.array(

@@ -1,16 +1,25 @@
-/** `godwit ctl problems`: the whole record of events as one list. */
+/** `godwit ctl problems`: the whole record of events as one list. On a terminal, each cause is one entry. */
 import {
   type ApiAnswer,
   type ApiItem,
   alarmCourse,
+  causeCourse,
+  causeText,
   lostAdvice,
+  lostCauseText,
   lostConnections,
   lostText,
 } from '@godwit/admin/internal';
-import type { ClientDepartures } from '@godwit/broker/internal';
-import { type AdminClient, ApiError } from '../admin-client.ts';
+import type { ClientDepartures, Spread } from '@godwit/broker/internal';
+import { shellWord, systemClock } from '@godwit/runtime';
+import { type AdminClient, nullIfMissing } from '../admin-client.ts';
 import { type CtlCommand, option, print, queryOf, say } from '../ctl-command.ts';
 import { entryText, refusalText } from '../diagnosis-commands.ts';
+
+interface Entry {
+  readonly atMs: number;
+  readonly text: string;
+}
 
 const timeText = (atMs: number): string => new Date(atMs).toISOString();
 
@@ -19,10 +28,7 @@ export function alarmHistory(
   api: AdminClient,
   query = {},
 ): Promise<ApiAnswer<'get /alarms/history'> | null> {
-  return api.call('get /alarms/history', { query }).catch(error => {
-    if (error instanceof ApiError && error.status === 404) return null;
-    throw error;
-  });
+  return api.call('get /alarms/history', { query }).catch(nullIfMissing);
 }
 
 function alarmText(alarm: ApiItem<'get /alarms/history'>): string {
@@ -31,7 +37,7 @@ function alarmText(alarm: ApiItem<'get /alarms/history'>): string {
   return entryText([head, message, ...(nextStep ? [`Next step: ${nextStep}`] : [])]);
 }
 
-function lostEntries(client: ClientDepartures): { atMs: number; text: string }[] {
+function lostEntries(client: ClientDepartures): Entry[] {
   // A home of an older version also lists the clients that have lost no connection.
   return lostConnections(client)
     .slice(0, 1)
@@ -41,17 +47,67 @@ function lostEntries(client: ClientDepartures): { atMs: number; text: string }[]
     });
 }
 
+function printEntries(entries: readonly Entry[]): void {
+  const texts = entries.toSorted((a, b) => b.atMs - a.atMs).map(({ text }) => text);
+  say(texts.join('\n') || 'no problems are recorded');
+}
+
+function printCauses(
+  alarms: ApiAnswer<'get /alarms/history'>,
+  { items, lost, hasMore }: ApiAnswer<'get /causes'>,
+): void {
+  const entry = (spread: Spread, title: string, ...more: string[]): Entry => ({
+    atMs: spread.lastAtMs,
+    text: entryText([title, causeCourse(spread, systemClock.wallMs(), timeText), ...more]),
+  });
+  printEntries([
+    ...alarms.items.map(alarm => {
+      const { lastAtMs, severity, summary, message, nextStep } = alarm;
+      const course = [severity, timeText(lastAtMs), ...alarmCourse(alarm, timeText)].join(', ');
+      const isOver = summary !== undefined && alarm.code !== 'start-unclean';
+      const last = isOver
+        ? `At its worst, it said: ${message}`
+        : nextStep && `Next step: ${nextStep}`;
+      return {
+        atMs: lastAtMs,
+        text: entryText([summary ?? message, course, ...(last ? [last] : [])]),
+      };
+    }),
+    ...items.map(one =>
+      entry(
+        one,
+        causeText(one),
+        one.isSolved ? 'The rules allow it now.' : one.latest.advice,
+        `Its clients: godwit ctl refused --cause-id ${shellWord(one.id)}`,
+      ),
+    ),
+    ...(lost
+      ? [entry(lost, lostCauseText(lost), lostAdvice, 'Its clients: godwit ctl problems --each')]
+      : []),
+  ]);
+  if (hasMore || alarms.next !== null)
+    process.stderr.write('there are more: run "godwit ctl problems --limit 1000"\n');
+}
+
 export const problemsCommand: CtlCommand = {
   usage: 'problems',
   summary: 'what went wrong, also before a restart: alarms, refusals, drops and lost connections',
-  options: [option('--limit <count>', 'items at most from each list; 100 by default')],
-  async run(api, _, values) {
+  options: [
+    option('--limit <count>', 'items at most from each list; 100 by default'),
+    option('--each', 'on a terminal too, list each client instead of each cause'),
+  ],
+  async run(api, _, { each, ...values }) {
     const query = queryOf(values);
     const alarms = await alarmHistory(api, query);
     if (alarms === null)
       throw new Error(
         'this broker is too old to keep a record of events; try "godwit ctl refused"',
       );
+    if (process.stdout.isTTY && !each && !values.json) {
+      // A broker of version 0.6.0 cannot group.
+      const causes = await api.call('get /causes', { query }).catch(nullIfMissing);
+      if (causes !== null) return printCauses(alarms, causes);
+    }
     const refused = await api.call('get /refused', { query });
     const lost = await api.call('get /departures', {
       query: {
@@ -60,12 +116,11 @@ export const problemsCommand: CtlCommand = {
       },
     });
     if (values.json) return print({ alarms, refused, lost });
-    const entries = [
+    printEntries([
       ...alarms.items.map(one => ({ atMs: one.lastAtMs, text: alarmText(one) })),
       ...refused.items.map(one => ({ atMs: one.lastAtMs, text: refusalText(one) })),
       ...lost.items.flatMap(lostEntries),
-    ].sort((a, b) => b.atMs - a.atMs);
-    say(entries.map(({ text }) => text).join('\n') || 'no problems are recorded');
+    ]);
     if ([alarms, refused, lost].some(({ next }) => next !== null))
       process.stderr.write('there are more: raise --limit, or search with "godwit ctl refused"\n');
   },

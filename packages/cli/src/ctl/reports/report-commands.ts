@@ -3,7 +3,7 @@
 import { type ApiAnswer, offlineDeliveryText, willWithdrawnText } from '@godwit/admin/internal';
 import type { RefusalEntry } from '@godwit/broker';
 import type { ClientDepartures } from '@godwit/broker/internal';
-import { type AdminClient, ApiError } from '../admin-client.ts';
+import { type AdminClient, ApiError, nullIfMissing } from '../admin-client.ts';
 import {
   type CtlCommand,
   paging,
@@ -23,11 +23,6 @@ interface Items<T> {
 }
 
 type Departures = Omit<ClientDepartures, 'clientId'>;
-
-function nullIfMissing(error: unknown): null {
-  if (error instanceof ApiError && error.status === 404) return null;
-  throw error;
-}
 
 /** A table with a title; '' if no page has a row. */
 function section(title: string, { items, next }: RowPage, columns: readonly string[]): string {

@@ -1,0 +1,43 @@
+/** Says what has happened when the counter of a limit grows. */
+import type { Metrics } from '@godwit/broker';
+
+/** By counter: the thing that is counted, and what was done to it. */
+const hits: Readonly<Record<string, readonly [noun: string, outcome: string] | undefined>> = {
+  connectionsRefused: ['connection', 'closed at a limit, such as limits.connectionsMax'],
+  connectionsRefusedListener: ['connection', 'refused at a listener’s connectionsMax'],
+  connectionsRefusedAddress: ['connection', 'refused at the limit for one address'],
+  connectionsRefusedUsername: ['connection', 'refused at the limit for one user'],
+  connectsRefusedRate: ['connection', 'refused because too many came at once'],
+  connectsRefusedBusy: ['connection', 'refused because the broker was busy'],
+  clientsFlapping: ['client', 'banned for connecting too often'],
+  sessionsRefused: ['session', 'refused at a limit, or by a full storage'],
+  attributesRefused: ['client attribute', 'refused at a limit'],
+  subscriptionsRefused: ['subscription', 'refused at a limit'],
+  publishersPaused: [
+    'pause',
+    'imposed on clients that sent faster than their rate limit or the disk allowed',
+  ],
+  publishesRefusedRate: ['message', 'refused at a rate limit'],
+  messagesDroppedSlowClient: ['message', 'dropped because a subscriber read too slowly'],
+  messagesDroppedQueueFull: ['message', 'dropped because a queue was full'],
+  messagesDroppedStorageFull: ['message', 'dropped because the storage was full'],
+  messagesDroppedNoMember: [
+    'message',
+    'dropped because a shared subscription had no member with room',
+  ],
+  messagesDroppedOverload: ['message', 'dropped because the broker was overloaded'],
+  connectTimeouts: ['connection', 'closed for sending no CONNECT in time'],
+  connectsCut: ['connection', 'closed because unfinished logins took too much memory'],
+  slowClientsDisconnected: ['client', 'disconnected for not reading'],
+  hookTimeouts: ['hook call', 'not answered in time'],
+  presenceSkipped: ['presence record', 'not written, at a limit on topics or retained messages'],
+  certificatesSkipped: ['Sparkplug birth', 'not retained, at a limit'],
+  retainedRefused: ['retained message', 'refused at a limit, such as limits.retainedMessagesMax'],
+} satisfies Partial<Record<keyof Metrics, [string, string]>>;
+
+/** As `3 messages were dropped because a queue was full`. Without `count`, it has no number. */
+export function limitText(counter: string, count?: number): string {
+  const [noun, outcome] = hits[counter] ?? ['request', `stopped at a limit (${counter})`];
+  if (count === 1) return `1 ${noun} was ${outcome}`;
+  return `${count?.toLocaleString('en') ?? ''} ${noun}s were ${outcome}`.trimStart();
+}

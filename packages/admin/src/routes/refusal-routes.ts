@@ -1,0 +1,271 @@
+/** Routes that list the refusals, one by one or grouped by their cause. */
+import type { RefusalEntry } from '@godwit/broker';
+import {
+  adminClientPrefix,
+  causeIdOf,
+  entriesMax,
+  joinedSpread,
+  refusalKinds,
+  type Spread,
+} from '@godwit/broker/internal';
+import { parseTopicFilter, topicMatchesFilter } from '@godwit/protocol';
+import { z } from 'zod';
+import type { AdminSystem } from '../admin-system.ts';
+import type { RefusedAnswer } from '../broker-answers.ts';
+import { route } from '../http/route.ts';
+import { lostConnections } from '../wording/event-text.ts';
+import { topicSearch } from '../wording/search.ts';
+import { rulePlace } from './fields/rule-place-field.ts';
+import { home } from './home-field.ts';
+import { missingRights } from './missing-rights.ts';
+import { pageOf, pageQuery } from './paging.ts';
+
+/** A cause is solved if the rules now allow this many of its newest refusals. */
+const recheckedMax = 20;
+
+const name = z.string().max(65_535);
+
+export const refusal = z.object({
+  kind: z.enum(refusalKinds),
+  cause: z.string().describe('See the reference of codes.'),
+  mistake: z.string().optional().describe('The exact mistake; see the reference of codes.'),
+  reason: z.string(),
+  advice: z.string().describe('What to change.'),
+  home,
+  clientId: z.string(),
+  username: z.string().nullable(),
+  address: z.string(),
+  topic: z.string(),
+  detail: z.string().describe('The exact fault, such as the rule or the schema’s error.'),
+  logins: z
+    .array(z.string())
+    .optional()
+    .describe('Why a login was refused; see the reference of codes.'),
+  rulePlace,
+  willTopic: z.string().optional().describe('The topic of a refused will.'),
+  sessionOwner: z.string().optional().describe('The other user to whom the session belongs.'),
+  topics: z
+    .array(z.string())
+    .optional()
+    .describe('The last 32 refused topics, if there are several.'),
+  hasMoreTopics: z.boolean().optional().describe('`topics` lacks earlier topics.'),
+  isUserAdded: z.boolean().optional().describe('The unknown user has been added since.'),
+  count: z.int(),
+  firstAtMs: z.number(),
+  lastAtMs: z.number(),
+  missing: z
+    .array(
+      z.object({
+        action: z.string(),
+        topic: z.string(),
+        deniedBy: z
+          .string()
+          .nullable()
+          .describe('The place of the rule that denies it; null if no rule allows it.'),
+        rulePlace,
+      }),
+    )
+    .optional()
+    .describe('The rights that the client lacks now; empty if the rules now allow the request.'),
+}) as z.ZodType<RefusedAnswer>;
+
+const filters = z.strictObject({
+  kind: z.enum(refusalKinds).optional(),
+  search: name
+    .optional()
+    .describe('Part of a client identifier, user name, address or topic, or a topic filter.'),
+  find: name.optional().describe('Like `search`, but in any case.'),
+  clientId: name.optional().describe('Exactly this client.'),
+  topic: name.optional().describe('Messages and wills on this topic, and filters that match it.'),
+});
+
+const spread = z.object({
+  clients: z
+    .int()
+    .describe('The clients that it has hit. Those without an identifier count by address.'),
+  count: z.int().describe('How often it has happened.'),
+  firstAtMs: z.number(),
+  lastAtMs: z.number(),
+  isLowerBound: z.boolean().describe('The record has overflowed, so there may be more.'),
+});
+
+export const refusalRoutes = [
+  route({
+    method: 'get',
+    path: '/refused',
+    summary: 'Recent refusals, forced disconnects and dropped messages, newest first.',
+    scope: 'read',
+    query: z.strictObject({
+      limit: pageQuery.limit,
+      offset: pageQuery.offset,
+      ...filters.shape,
+      missing: z
+        .stringbool()
+        .optional()
+        .describe('Adds `missing` to the refusals by access rules.'),
+      causeId: name.optional().describe('The `id` of an item of `GET /causes`.'),
+    }),
+    answer: pageOf(refusal),
+    async run({ query }, system) {
+      const { offset, limit, missing, causeId } = query;
+      const found = (await recorded(system))
+        .filter(matching(query))
+        .filter(one => causeId === undefined || causeIdOf(one) === causeId);
+      const end = offset + limit;
+      const items: RefusedAnswer[] = [];
+      for (const one of found.slice(offset, end)) items.push(await shown(one, system, missing));
+      return { items, next: end < found.length ? end : null };
+    },
+  }),
+  route({
+    method: 'get',
+    path: '/causes',
+    summary:
+      'The refusals grouped by their cause, the latest first, and the sum of the lost connections.',
+    scope: 'read',
+    query: filters.extend({
+      limit: pageQuery.limit,
+      withinSeconds: z.coerce
+        .number()
+        .int()
+        .min(1)
+        .optional()
+        .describe('Only the clients that were hit this recently.'),
+    }),
+    answer: z.object({
+      items: z.array(
+        z.object({
+          id: z.string().describe('Selects its clients in `GET /refused`. Its form may change.'),
+          ...spread.shape,
+          detail: z
+            .string()
+            .describe('The detail that all its refusals share; empty if they differ.'),
+          isSolved: z.boolean().describe('The rules now allow its latest requests.'),
+          latest: refusal.describe('Its newest refusal.'),
+        }),
+      ),
+      hasMore: z.boolean().describe('There are more causes than `limit`.'),
+      lost: spread
+        .nullable()
+        .describe('The connections that broke. Of the filters, only `withinSeconds` applies.'),
+    }),
+    async run({ query }, system) {
+      const { limit, withinSeconds = Number.POSITIVE_INFINITY, kind: _, ...search } = query;
+      const sinceMs = system.clock.wallMs() - 1000 * withinSeconds;
+      // Evicted entries cannot be searched.
+      const evictedSinceMs = Object.values(search).some(Boolean)
+        ? Number.POSITIVE_INFINITY
+        : sinceMs;
+      const all = await recorded(system);
+      const groups = Map.groupBy(
+        all.filter(one => one.lastAtMs >= sinceMs).filter(matching(query)),
+        causeIdOf,
+      );
+      const byKind = Map.groupBy(all, one => one.kind);
+      const items = [];
+      for (const [id, entries] of [...groups].slice(0, limit)) {
+        const [latest] = entries;
+        // A restart forgets the evictions, and a burst leaves none. In a full record, both hit the large causes.
+        const mayLackClients =
+          byKind.get(latest.kind)!.length >= entriesMax && entries.length >= entriesMax / 10;
+        items.push({
+          id,
+          ...system.broker.refusals.evicted.spreadOf(id, entries, evictedSinceMs),
+          ...(mayLackClients && { isLowerBound: true }),
+          detail: entries.every(one => one.detail === latest.detail) ? latest.detail : '',
+          isSolved: await areAllowed(entries.slice(0, recheckedMax), system),
+          latest: await shown(latest, system, true),
+        });
+      }
+      return { items, hasMore: groups.size > limit, lost: lostSpread(system, sinceMs) };
+    },
+  }),
+];
+
+async function recorded({ broker: { refusals } }: AdminSystem): Promise<RefusalEntry[]> {
+  await refusals.record.restored;
+  return refusals.list();
+}
+
+function matching({
+  kind,
+  search = '',
+  find = '',
+  clientId,
+  topic,
+}: z.infer<typeof filters>): (entry: RefusalEntry) => boolean {
+  const searches = [topicSearch(search, true), topicSearch(find)];
+  return one =>
+    (kind === undefined || one.kind === kind) &&
+    (clientId === undefined || standsFor(one.clientId, clientId)) &&
+    (topic === undefined || isAbout(one, topic)) &&
+    searches.every(has => textsOf(one).some(has));
+}
+
+async function shown(
+  entry: RefusalEntry,
+  system: AdminSystem,
+  hasRights = false,
+): Promise<RefusedAnswer> {
+  const isUserAdded =
+    entry.logins?.includes('unknown-user') && system.users?.get(entry.username ?? '') !== undefined;
+  return {
+    ...entry,
+    ...(isUserAdded && { isUserAdded }),
+    ...(hasRights && { missing: await missingRights(entry, system) }),
+  };
+}
+
+async function areAllowed(entries: readonly RefusalEntry[], system: AdminSystem): Promise<boolean> {
+  for (const entry of entries) if ((await missingRights(entry, system))?.length !== 0) return false;
+  return true;
+}
+
+function lostSpread({ broker }: AdminSystem, sinceMs: number): Spread | null {
+  const all = broker.inspector.departures();
+  const isLowerBound = all.length >= entriesMax;
+  const spreads = all.flatMap((client): Spread | [] => {
+    const lost = lostConnections(client).filter(({ atMs }) => atMs >= sinceMs);
+    if (lost.length === 0 || client.clientId.startsWith(adminClientPrefix)) return [];
+    return {
+      clients: 1,
+      count: lost.length,
+      firstAtMs: lost.at(-1)!.atMs,
+      lastAtMs: lost[0].atMs,
+      isLowerBound,
+    };
+  });
+  return spreads.length === 0 ? null : spreads.reduce(joinedSpread);
+}
+
+function textsOf({
+  clientId,
+  username,
+  address,
+  topic,
+  topics = [],
+  detail,
+}: RefusalEntry): string[] {
+  // A device whose certificate was refused has its name only in the detail.
+  return [clientId || detail, username ?? '', address, topic, ...topics];
+}
+
+/** Whether a text of a refusal is `whole`. The broker cuts such texts after 256 characters. */
+function standsFor(kept: string, whole: string): boolean {
+  return kept === whole || (kept.length > 256 && whole.startsWith(kept.slice(0, 255)));
+}
+
+/** The filter that somebody means who uses `*` as a wildcard. */
+function withWildcards(filter: string): string {
+  return filter.replace(/[^/]*\*$/, '#').replace(/[^/]*\*(?=\/)/g, '+');
+}
+
+function isAbout(
+  { kind, mistake, topic, topics = [], willTopic = '' }: RefusalEntry,
+  wanted: string,
+): boolean {
+  const meant = mistake === 'star-in-filter' ? withWildcards(topic) : topic;
+  const parsed = kind === 'subscribe' ? parseTopicFilter(meant) : null;
+  if (parsed && topicMatchesFilter(wanted, parsed.filter)) return true;
+  return [topic, willTopic, ...topics].some(one => standsFor(one, wanted));
+}
