@@ -46,7 +46,7 @@ export function testComfort({ browser, signedIn, mqttUrl }: SharedPlant): void {
     for (let at = 0; at < 9; at += 1) await sensor.publishAsync('a', '', { qos: 1 });
     sensor.stream.destroy();
     await shows(evening, '/slow', 'its handler hangs', 'No send buffer is full');
-    await shows(evening, '/', 'hung is connected, but has 5 waiting', 'missed a message');
+    await shows(evening, '/', '"hung" is connected, but has 5 waiting', 'missed messages');
     await evening.goTo('/client?id=hung');
     await evening.page.getByText('the broker has kept no copy').waitFor();
     await site.logged(/alarm raised/);
@@ -57,8 +57,13 @@ export function testComfort({ browser, signedIn, mqttUrl }: SharedPlant): void {
       looks[2],
     );
     await shows(morning, '/', 'last drop', 'lasted until the broker stopped');
-    await shows(morning, '/refused', 'missed a message');
-    await shows(morning, '/problems', 'lost its connection', 'lasted until the broker stopped');
+    await shows(morning, '/refused', 'missed messages');
+    await shows(
+      morning,
+      '/problems',
+      '1 client lost the connection',
+      'lasted until the broker stopped',
+    );
     deepEqual([await morning.barriers(), await morning.overhang()], [[], 0]);
     const json = { items: [], next: null, missingHomes: [1] };
     await morning.page.route('**/api/v1/clients?*', route => route.fulfill({ json }));

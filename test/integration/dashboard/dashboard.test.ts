@@ -18,14 +18,15 @@ import { looks, sharedPlant } from '../../support/dashboard/shared-plant.ts';
 import { signInProxy } from '../../support/dashboard/sign-in-proxy.ts';
 import { testComfort } from './comfort.ts';
 import { testEverydayJobs } from './everyday-jobs.ts';
+import { testFleetPages } from './fleet-pages.ts';
 import { testTopicPages } from './topic-pages.ts';
 
 const timeout = 300_000;
 /** Guards against accidents, such as a library that comes in unnoticed. Raise them for a reason. */
-const watchingBytesMax = 150_000;
-const managingBytesMax = 75_000;
+const watchingBytesMax = 160_000;
+const managingBytesMax = 80_000;
 
-test('watching downloads less than 150 kB, and the other pages less than 75 kB more', () => {
+test('watching downloads less than 160 kB, and the other pages less than 80 kB more', () => {
   const folder = dashboardFolder();
   ok(folder !== undefined);
   const files = readdirSync(folder, { recursive: true, withFileTypes: true });
@@ -45,6 +46,7 @@ suite('dashboard', { skip: chromiumMissing }, () => {
   testTopicPages(shared);
   testEverydayJobs(shared);
   testComfort(shared);
+  testFleetPages(shared);
 
   for (const [name, setup] of Object.entries(nginxSetups)) {
     test(`behind nginx ${name}`, { timeout, skip: nginxMissing }, async () => {

@@ -63,6 +63,12 @@ async function call(method: string, path: string, data?: object): Promise<void> 
   );
 }
 
+/** A client's row below its cause. */
+const refusal = (hasText: string): Locator =>
+  page.getByRole('list', { name: 'Refusals' }).getByRole('listitem').filter({ hasText });
+const openCause = (name: string, on = page): Promise<void> =>
+  on.getByRole('button', { name }).press('Enter');
+
 async function health(): Promise<void> {
   await using worker = await connect(godwit.mqttUrl);
   const jobs: string[] = [];
@@ -75,13 +81,13 @@ async function health(): Promise<void> {
   // A success after each failure shows the queue that the job is to blame.
   for (const text of ['jam', 'fine', 'torn', 'fine']) await worker.publish('print/a', text, qos1);
   await page.setViewportSize(phone);
-  await see('The queue print has 2 dead letters.');
+  await see('The queue "print" has 2 dead letters.');
   for (const name of [/^Clients \d+ online/, /^Messages/, /^Storage ready/, /^Open the queue/]) {
     ok(await isInSight(page.getByRole('main').getByRole('link', { name })), String(name));
   }
   await checkScreen();
   await page.setViewportSize(wide);
-  await press('Open the queue print');
+  await press('Open the queue');
   const job = (hasText: string) => page.getByRole('row', { name: /^\d+ / }).filter({ hasText });
   await press('Retry', job('jam'));
   await until(() => jobs.filter(text => text === 'jam').length === 2);
@@ -96,7 +102,6 @@ async function health(): Promise<void> {
 }
 
 async function allowing(): Promise<void> {
-  const refusal = (text: string) => page.getByRole('listitem').filter({ hasText: text });
   const allow = async (text: string, rule: string): Promise<void> => {
     await press('Allow this', refusal(text));
     await page.getByRole('dialog').getByText(rule, { exact: true }).waitFor();
@@ -105,7 +110,8 @@ async function allowing(): Promise<void> {
   };
   await rejects(house.join('shelly'));
   await visitor.goTo('/refused');
-  await press('Add this user', refusal('shelly could not connect. There is no user of this name.'));
+  await see('"shelly" could not connect: there is no user of this name.');
+  await press('Add this user');
   await field(page, 'Password').fill(housePassword);
   await page.keyboard.press('Enter');
   await see('It has no rights');
@@ -122,7 +128,8 @@ async function allowing(): Promise<void> {
     });
   await rejects(join(), notAuthorized);
   await visitor.goTo('/refused');
-  await allow('its will to relay/LWT', 'allow publish on relay/LWT');
+  await openCause('no right to publish the will');
+  await allow('relay could not connect', 'allow publish on relay/LWT');
   await using relay = await join();
   await rejects(relay.publish('relay/<b>', 'on', qos1), notAuthorized);
   await rejects(relay.subscribe('relay/%c'));
@@ -130,6 +137,8 @@ async function allowing(): Promise<void> {
     credentials: { username: 'keeper', password: user.password },
   });
   await rejects(keeper.subscribe('door/+'));
+  await openCause('could not publish');
+  await openCause('2 clients could not subscribe');
   await allow('to relay/<b>', 'allow publish on relay/<b>');
   await allow(
     'to door/+',
@@ -254,7 +263,8 @@ async function enrolling(): Promise<void> {
 
   const will = { topic: 'tele/tasmota_A1/LWT', payload: 'Offline' };
   await rejects(join(will), notAuthorized);
-  await press('Allow this', page.getByRole('listitem').filter({ hasText: will.topic }));
+  await openCause('2 clients could not connect: no right to publish the will');
+  await press('Allow this', refusal(will.topic));
   await see('This looks like a Tasmota');
   await press('Allow');
   await see('The rules now allow zähler-0');
@@ -300,7 +310,8 @@ async function ownPassword(): Promise<void> {
   });
   await other.goTo('/refused');
   await other.signIn(reader.name, reader.password);
-  await other.page.getByText('No rule allows it.').first().waitFor();
+  await openCause('could not subscribe: no rule allows it', other.page);
+  await other.page.getByText('relay/%c').waitFor();
   equal(await other.page.getByRole('button', { name: 'Allow this' }).count(), 0);
   await press('Change password', other.page);
   const current = field(other.page, 'Current password');

@@ -37,7 +37,7 @@ async function stream({ signedIn, mqttUrl }: Shared): Promise<void> {
   await page.getByRole('link', { name: 'level/pier' }).first().click();
   const history = page.getByRole('region', { name: 'History' });
   await history.getByLabel('Number to chart').selectOption('tide.metres');
-  await history.getByText('501 messages, from -7 to 99').waitFor();
+  await history.getByText('501 messages; lowest -7, highest 99').waitFor();
   await history.getByRole('row', { name: 'count 498 499 +1' }).waitFor();
   await click(page, 'Earlier');
   await history.getByRole('row', { name: 'count 497 498 +1' }).waitFor();

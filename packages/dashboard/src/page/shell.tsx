@@ -9,14 +9,15 @@ import { onDemand } from './pages/on-demand.tsx';
 import { groups, type PageGroup, tabsOf } from './pages/pages.ts';
 import { UndoBar } from './pages/topics/delete-retained.tsx';
 import { openPalette, Palette } from './palette.tsx';
-import { MissingHomes } from './parts/alarms.tsx';
 import { Godwit, Icon, type IconName } from './parts/icon.tsx';
 import { Notices } from './parts/notices.tsx';
+import { MissingHomes } from './parts/problems/alarms.tsx';
 import { QuestionDialog } from './parts/question.tsx';
 import { Empty } from './parts/states.tsx';
 import { linkTo, place } from './router.ts';
 import { mayGrant, mayRead, me, signOut } from './session.ts';
 import './shell.css';
+import { counted } from './format/units.ts';
 import { type Theme, theme } from './theme.ts';
 
 /** Number of entries in the navigation bar on a phone. The others are under `More`. */
@@ -131,9 +132,8 @@ function Navigation({ current }: { readonly current: PageGroup | undefined }) {
                 <small>{question}</small>
               </span>
               {path === '/' && alarmCount > 0 && (
-                <b class="badge">
-                  {alarmCount}
-                  <span class="hidden"> alarms</span>
+                <b class="badge" title={counted(alarmCount, 'alarm')}>
+                  !<span class="hidden">{counted(alarmCount, 'alarm')}</span>
                 </b>
               )}
             </a>

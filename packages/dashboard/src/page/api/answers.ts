@@ -11,6 +11,7 @@ export type Status = ApiAnswer<'get /status'>;
 export type Attribute = ApiItem<'get /clients/{clientId}/attributes'>;
 export type AuditEntry = ApiItem<'get /audit'>;
 export type Ban = ApiItem<'get /bans'>;
+export type Cause = ApiItem<'get /causes'>;
 export type ConfigValue = ApiItem<'get /config/values'>;
 export type Group = ApiItem<'get /groups'>;
 export type Limit = ApiItem<'get /limits'>;

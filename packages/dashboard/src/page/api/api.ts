@@ -25,7 +25,7 @@ export const api = {
   /** Changes a limit until the next reload. `name` has no `limits.` prefix. */
   setLimit: (name: string, value: number) => call('patch /limits', { body: { [name]: value } }),
 
-  endDrain: () => call('delete /drain'),
+  endDrain: (node?: string) => call('delete /drain', { query: { node } }),
 
   stats: () => call('get /stats'),
   alarms: (signal?: AbortSignal) => call('get /alarms', { signal }),

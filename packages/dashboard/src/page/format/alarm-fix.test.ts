@@ -1,7 +1,7 @@
 import { deepEqual } from 'node:assert/strict';
 import { test } from 'node:test';
-import type { AlarmCode } from '@godwit/admin';
-import { alarmFixes, showsNextStep } from './alarm-fix.ts';
+import type { Alarm, AlarmCode } from '@godwit/admin';
+import { alarmFixes, alarmGroups, alarmTitle, showsNextStep } from './alarm-fix.ts';
 import { queryText } from './query.ts';
 
 test('an alarm leads to the flow or queue that it names, or to the page of its kind', () => {
@@ -28,4 +28,21 @@ test('an alarm shows its next step unless a page is known to replace that step',
   ]) {
     deepEqual(showsNextStep({ code: code as AlarmCode }), expected, `${code}`);
   }
+});
+
+test('many alarms of one code share a line, critical ones come first, and nodes are set off', () => {
+  const down = (node: string): Alarm => ({
+    name: 'cluster',
+    code: 'node-down',
+    severity: 'warning',
+    message: `node ${node} is down`,
+    facts: { node },
+  });
+  const full: Alarm = { name: 'storage', severity: 'critical', message: 'full' };
+  const lines = (nodes: string): string[] =>
+    alarmGroups([...Array.from(nodes, down), full]).map(
+      group => `${group.length} ${alarmTitle(group[0])}`,
+    );
+  deepEqual(lines('abcd'), ['1 full', '4 node "a" is down']);
+  deepEqual(lines('abc').length, 4);
 });

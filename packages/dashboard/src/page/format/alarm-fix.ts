@@ -1,4 +1,4 @@
-/** Finds the page on which an alarm is fixed. */
+/** Titles and groups the alarms, and finds the page on which each is fixed. */
 import type { Alarm, AlarmCode, AlarmName, ClusterProblemCode } from '@godwit/admin';
 import type { Query } from './query.ts';
 
@@ -15,7 +15,7 @@ const cluster = { label: 'Open the cluster', path: '/cluster' };
 const limits = { label: 'Open the limits', path: '/limits' };
 const slow = { label: 'Find the slow clients', path: '/slow' };
 const busy = { label: 'Find the busiest clients', path: '/traffic' };
-const configuration = { label: 'Check and reload the configuration', path: '/configuration' };
+const configuration = { label: 'Check and reload', path: '/configuration' };
 
 const byName: Readonly<Record<AlarmName | (string & {}), readonly Fix[]>> = {
   // The alarm has a button that ends the drain.
@@ -114,7 +114,7 @@ export function alarmFixes({ name, facts }: Pick<Alarm, 'name' | 'facts'>): read
   const subject =
     name === 'flow' || name === 'queue' || name === 'stream' ? facts?.[name] : undefined;
   if (subject !== undefined) {
-    return [{ label: `Open the ${name} ${subject}`, path: `/${name}`, query: { name: subject } }];
+    return [{ label: `Open the ${name}`, path: `/${name}`, query: { name: subject } }];
   }
   if (name === 'site' && facts?.user !== undefined)
     return [{ label: 'Open its sessions', path: '/clients', query: { search: facts.user } }];
@@ -124,4 +124,23 @@ export function alarmFixes({ name, facts }: Pick<Alarm, 'name' | 'facts'>): read
     return [...new Set(facts.holders.map(holder => byHolder[holder] ?? slow))];
   // Any other name is the counter of a limit.
   return byName[name] ?? [{ label: 'See who is affected', path: '/refused' }, limits];
+}
+
+/** The alarm's message. It also sets off the names of nodes and log servers, which the cluster's own sentences leave plain. */
+export function alarmTitle({ message, facts: { node, peer, server } = {} }: Alarm): string {
+  return message.replace(/(?<=\b(?:nodes?|machine|server|from|and|of) )[\w.:/-]*\w/g, word =>
+    [node, peer, server].includes(word) ? `"${word}"` : word,
+  );
+}
+
+/** More alarms of one code than this share a line. */
+const apartMax = 3;
+
+/** The alarms of each line, the critical ones first. */
+export function alarmGroups(alarms: readonly Alarm[]): Alarm[][] {
+  const sorted = alarms.toSorted((a, b) => a.severity.localeCompare(b.severity));
+  const groups = Map.groupBy(sorted, ({ name, code, message }) => `${name} ${code ?? message}`);
+  return [...groups.values()].flatMap(group =>
+    group.length > apartMax ? [group] : group.map(one => [one]),
+  );
 }

@@ -155,7 +155,12 @@ const fixes: Readonly<Record<RefusalCause, FixOf | null>> = {
   stream: null,
   packet_size: limits,
   payload_size: limits,
-  schema: () => ({ label: 'Open the schemas', path: '/schemas' }),
+  schema({ detail }) {
+    const [, name] = /schema (\S+): /.exec(detail) ?? [];
+    return name === undefined
+      ? { label: 'Open the schemas', path: '/schemas' }
+      : { label: 'Open the schema', path: '/schema', query: { name } };
+  },
   connections: limits,
   connect_rate: limits,
   publish_rate: limits,

@@ -1,4 +1,6 @@
 /** Formats times in the browser's time zone. */
+
+import { systemClock } from '@godwit/runtime';
 import { duration } from './units.ts';
 
 const clock = new Intl.DateTimeFormat('en-GB', {
@@ -24,6 +26,11 @@ export function shortTime(atMs: number, nowMs: number): string {
   const text = fullTime(atMs);
   const [day, time] = text.split(', ');
   return day === fullTime(nowMs).split(', ')[0] ? time : text;
+}
+
+/** Like {@link shortTime}, as seen from now. */
+export function timeText(atMs: number): string {
+  return shortTime(atMs, systemClock.wallMs());
 }
 
 /** As `3 min ago`. */

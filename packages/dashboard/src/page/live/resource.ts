@@ -5,6 +5,9 @@ import { signal } from '@preact/signals';
 import { useEffect, useMemo, useRef } from 'preact/hooks';
 import { updates } from './updates.ts';
 
+/** The resources on the page that poll. */
+const polling = new Set<Resource<unknown>>();
+
 export class Resource<T> {
   readonly #data = signal<T | undefined>(undefined);
   readonly #error = signal<string | undefined>(undefined);
@@ -44,8 +47,14 @@ export class Resource<T> {
       if (aborted.aborted) return;
       this.#error.value = (error as Error).message;
     }
-    if (this.#everyMs > 0) this.#timer = systemClock.after(this.#everyMs, () => void this.reload());
+    this.pollLater();
   };
+
+  /** Fetches after the usual pause. */
+  pollLater(): void {
+    this.#timer?.cancel();
+    if (this.#everyMs > 0) this.#timer = systemClock.after(this.#everyMs, () => void this.reload());
+  }
 
   stop(): void {
     this.#timer?.cancel();
@@ -62,11 +71,25 @@ export function useResource<T>(
   const resource = useMemo(() => new Resource(load, everyMs), [key]);
   useEffect(() => {
     void resource.reload();
-    return () => resource.stop();
+    if (everyMs > 0) polling.add(resource);
+    return () => {
+      polling.delete(resource);
+      resource.stop();
+    };
   }, [resource]);
   // Data that is not polled may be the base of a form, and must not change below the user's edits.
   useChange(updates.returns.value, () => everyMs > 0 && resource.reload());
   return resource;
+}
+
+/** Runs a change that removes the subject of the page. A poll during it would show an error. */
+export async function withoutPolls<T>(change: () => Promise<T>): Promise<T> {
+  for (const resource of polling) resource.stop();
+  try {
+    return await change();
+  } finally {
+    for (const resource of polling) resource.pollLater();
+  }
 }
 
 /** Calls `react` when `count` changes, but not when the component is first shown. */

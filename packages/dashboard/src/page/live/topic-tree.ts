@@ -12,6 +12,9 @@ const namesOfPage = 200;
 /** The most names that the broker returns for one request. */
 const namesMax = 1_000;
 
+/** The names shown of a branch that has opened by itself. More would push its siblings out of sight. */
+const briefNames = 5;
+
 const collator = new Intl.Collator('en', { numeric: true });
 
 /** Sorts `room2` before `room10`, and the broker's own `$` topics last. */
@@ -42,6 +45,10 @@ export class TopicTree {
   readonly #branches = signal<ReadonlyMap<string, Branch>>(new Map());
   readonly #open = signal<ReadonlySet<string>>(new Set());
   readonly #error = signal<string | undefined>(undefined);
+  /** The branches that have opened by themselves. */
+  readonly #brief = signal<ReadonlySet<string>>(new Set());
+  /** The topic that a link has named, and the branches that were opened only for it. */
+  #revealed = { topic: '', prefixes: new Set<string>() };
   readonly #pulse: Pulse;
 
   constructor(pulse: Pulse) {
@@ -58,35 +65,51 @@ export class TopicTree {
 
   /** The visible rows from top to bottom; undefined until the root is loaded. */
   rows(): readonly TreeRow[] | undefined {
-    return this.#branches.value.has('') ? this.#after('', 0) : undefined;
+    return this.#branches.value.has('') ? this.#after('', 0, false) : undefined;
   }
 
   /** Collapses a branch, or expands it along with any only child. */
-  async toggle(prefix: string): Promise<void> {
+  async toggle(prefix: string, isAsked = true): Promise<void> {
+    this.#setBrief(prefix, !isAsked);
     const open = new Set(this.#open.value);
     if (open.delete(prefix)) {
       this.#open.value = open;
       return;
     }
     this.#open.value = open.add(prefix);
-    const [only, ...others] = await this.#load(prefix, 0, namesOfPage);
+    const [only, ...others] = this.#levels(prefix, await this.#load(prefix, 0, namesOfPage));
     if (only === undefined || others.length > 0 || only.below === 0) return;
     const inner = `${prefix}${only.name}/`;
-    if (!this.isOpen(inner)) await this.toggle(inner);
+    if (!this.isOpen(inner)) await this.toggle(inner, false);
   }
 
   /** Expands the branches that lead to a topic. */
   async reveal(topic: string): Promise<void> {
+    this.#revealed.topic = topic;
     for (let end = topic.indexOf('/'); end !== -1; end = topic.indexOf('/', end + 1)) {
       const prefix = topic.slice(0, end + 1);
       if (this.isOpen(prefix)) continue;
+      this.#setBrief(prefix, true);
+      this.#revealed.prefixes.add(prefix);
       this.#open.value = new Set(this.#open.peek()).add(prefix);
       await this.#load(prefix, 0, namesOfPage);
     }
   }
 
+  /** Collapses the branches that only {@link reveal} has opened, and in which the user has opened nothing. */
+  conceal(): void {
+    const open = [...this.#open.peek()];
+    const own = open.filter(prefix => !this.#brief.peek().has(prefix));
+    const { prefixes } = this.#revealed;
+    this.#revealed = { topic: '', prefixes: new Set() };
+    this.#open.value = new Set(
+      open.filter(prefix => !prefixes.has(prefix) || own.some(one => one.startsWith(prefix))),
+    );
+  }
+
   /** Shows the next page of names under `prefix`. */
   async more(prefix: string): Promise<void> {
+    this.#setBrief(prefix, false);
     const known = this.#branches.peek().get(prefix)!;
     const shownMax = known.shownMax + namesOfPage;
     if (known.next === null) this.#set(prefix, { ...known, shownMax });
@@ -110,6 +133,12 @@ export class TopicTree {
   reserved(): readonly string[] {
     const levels = this.#branches.value.get('')?.levels ?? [];
     return levels.map(({ name }) => name).filter(name => name.startsWith('$'));
+  }
+
+  #setBrief(prefix: string, isBrief: boolean): void {
+    const brief = new Set(this.#brief.peek()).add(prefix);
+    if (!isBrief) brief.delete(prefix);
+    this.#brief.value = brief;
   }
 
   #set(prefix: string, branch: Branch): void {
@@ -137,24 +166,44 @@ export class TopicTree {
     }
   }
 
-  #after(prefix: string, depth: number): readonly TreeRow[] {
+  /** @param hasSiblings other branches of the users' topics follow this one */
+  #after(prefix: string, depth: number, hasSiblings: boolean): readonly TreeRow[] {
     const branch = this.#branches.value.get(prefix);
     if (branch === undefined) return [];
-    const levels = this.#levels(prefix, branch.levels);
-    const rows = levels.slice(0, branch.shownMax).flatMap((level): readonly TreeRow[] => {
+    const levels = this.#levels(prefix, branch.levels, branch.next === null);
+    const shownMax = hasSiblings && this.#brief.value.has(prefix) ? briefNames : branch.shownMax;
+    const shown = levels.filter(
+      ({ name }, at) =>
+        at < shownMax || this.isOpen(`${prefix}${name}/`) || prefix + name === this.#revealed.topic,
+    );
+    const rows = shown.flatMap((level, at): readonly TreeRow[] => {
       const path = prefix + level.name;
       const row = { kind: 'level', path, depth, level } as const;
-      return this.isOpen(`${path}/`) ? [row, ...this.#after(`${path}/`, depth + 1)] : [row];
+      const isFollowed = hasSiblings || shown[at + 1]?.name.startsWith('$') === false;
+      return this.isOpen(`${path}/`)
+        ? [row, ...this.#after(`${path}/`, depth + 1, isFollowed)]
+        : [row];
     });
-    const isWhole = branch.next === null && levels.length <= branch.shownMax;
+    const isWhole = branch.next === null && levels.length === shown.length;
     return isWhole ? rows : [...rows, { kind: 'more', prefix, depth }];
   }
 
-  /** Merges the retained levels with those that have only live traffic, sorted. */
-  #levels(prefix: string, retained: readonly TopicLevel[]): readonly TopicLevel[] {
+  /**
+   * Merges the retained levels with those that have only live traffic or lead to the revealed topic.
+   * @param isWhole all retained levels are loaded. Otherwise the others come last, or a fleet's traffic would keep shifting the rows.
+   */
+  #levels(prefix: string, retained: readonly TopicLevel[], isWhole = true): readonly TopicLevel[] {
     const known = new Set(retained.map(({ name }) => name));
-    const others = [...this.#pulse.after(prefix)].filter(name => !known.has(name));
+    const { topic } = this.#revealed;
+    const revealed =
+      !isWhole && topic.startsWith(prefix) ? /^[^/]*(?=\/)/.exec(topic.slice(prefix.length)) : null;
+    const others = [...new Set([...this.#pulse.after(prefix), ...(revealed ?? [])])].filter(
+      name => !known.has(name),
+    );
     const passing = others.map(name => ({ name, message: null, below: 0 }));
-    return [...retained, ...passing].sort((a, b) => topicOrder(a.name, b.name));
+    const byName = (a: TopicLevel, b: TopicLevel): number => topicOrder(a.name, b.name);
+    return isWhole
+      ? [...retained, ...passing].sort(byName)
+      : [...retained.toSorted(byName), ...passing];
   }
 }

@@ -1,4 +1,6 @@
 /** The broker's per-second statistics stream, shared by all pages. */
+
+import { chartSeries, type SeriesName, seriesNames } from '@godwit/admin/internal';
 import { systemClock } from '@godwit/runtime';
 import { computed, effect, type ReadonlySignal, signal } from '@preact/signals';
 import type { Sample } from '../api/answers.ts';
@@ -7,33 +9,10 @@ import { streamUrl } from '../api/request.ts';
 import { mayRead } from '../session.ts';
 import { History } from './history.ts';
 
-const secondsMax = 3_600;
+const secondsMax = 300;
 const retryMs = 3_000;
 /** A longer pause between samples is drawn as a gap. */
 const gapSeconds = 5;
-
-/** The values recorded from each one-second sample, by series name. */
-const measures = {
-  received: ({ perSecond }) => perSecond.messagesReceived,
-  sent: ({ perSecond }) => perSecond.messagesSent,
-  dropped: ({ bounds }) =>
-    Object.entries(bounds)
-      .filter(([name]) => name.startsWith('messagesDropped'))
-      .reduce((sum, [, count]) => sum + count, 0),
-  bytesIn: ({ perSecond }) => perSecond.bytesReceived,
-  bytesOut: ({ perSecond }) => perSecond.bytesSent,
-  connections: ({ now }) => now.connectionsOpen,
-  queued: ({ totals }) => totals?.queuedMessages ?? null,
-  inflight: ({ totals }) => totals?.inflightMessages ?? null,
-  delivery50: ({ latencyMs }) => latencyMs.delivery?.p50 ?? null,
-  delivery99: ({ latencyMs }) => latencyMs.delivery?.p99 ?? null,
-  storage99: ({ latencyMs }) => latencyMs.storage?.p99 ?? null,
-  loop50: ({ loopDelayMs }) => loopDelayMs?.p50 ?? null,
-  loop99: ({ loopDelayMs }) => loopDelayMs?.p99 ?? null,
-} as const satisfies Record<string, (sample: Sample) => number | null>;
-
-export type SeriesName = keyof typeof measures;
-const names = Object.keys(measures) as SeriesName[];
 
 interface Updates {
   /** Whether the statistics stream is connected. */
@@ -44,13 +23,13 @@ interface Updates {
   readonly returns: ReadonlySignal<number>;
   /** The latest sample; undefined until one arrives. */
   readonly latest: ReadonlySignal<Sample | undefined>;
-  /** Up to an hour of samples, from the broker's history and this page's stream. */
+  /** The samples of the last five minutes, from the broker's history and this page's stream. */
   readonly history: History<SeriesName>;
   /** Changes with the history. */
   readonly version: ReadonlySignal<number>;
 }
 
-const history = new History(names, secondsMax);
+const history = new History(seriesNames, secondsMax);
 const version = signal(0);
 const isLive = signal(false);
 const isLost = signal(false);
@@ -64,7 +43,7 @@ function take(samples: readonly Sample[]): void {
     const seconds = sample.atMs / 1000;
     const last = history.times.at(-1) ?? seconds;
     if (seconds - last > gapSeconds) history.add(last + 1, () => null);
-    history.add(seconds, name => measures[name](sample));
+    history.add(seconds, name => chartSeries[name](sample));
   }
   latest.value = samples.at(-1) ?? latest.peek();
   version.value += 1;

@@ -8,7 +8,7 @@ import { settingsApi } from '../api/settings.ts';
 import type { Backlog } from '../api/streams.ts';
 import { ago } from '../format/times.ts';
 import { bytes, gibibytes } from '../format/units.ts';
-import type { Resource } from '../live/resource.ts';
+import { type Resource, withoutPolls } from '../live/resource.ts';
 import { ActionButton } from '../parts/action-button.tsx';
 import { announce, Wrong } from '../parts/form-state.tsx';
 import { type Draft, SettingDraft } from '../parts/setting-draft.tsx';
@@ -92,7 +92,9 @@ export function BacklogForm({ kind, backlog }: Props) {
           label="Remove"
           done={`${backlog.name} is removed`}
           warning={`This deletes its ${bytes(backlog.bytes)} of messages.`}
-          run={() => removeBacklog(kind, backlog.name).then(() => goTo(`/${kind}`))}
+          run={() =>
+            withoutPolls(() => removeBacklog(kind, backlog.name)).then(() => goTo(`/${kind}`))
+          }
         />
       </div>
     );
@@ -123,7 +125,9 @@ export function BacklogForm({ kind, backlog }: Props) {
                 label="Delete"
                 done={`${backlog.name} is deleted`}
                 warning="It takes no more messages. Its data stays until you remove it."
-                run={() => settingsApi.remove(draft.version).then(() => goTo(`/${kind}`))}
+                run={() =>
+                  withoutPolls(() => settingsApi.remove(draft.version)).then(() => goTo(`/${kind}`))
+                }
               />
             )}
             <button type="submit" class="primary">

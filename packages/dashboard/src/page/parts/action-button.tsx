@@ -9,16 +9,18 @@ interface Props {
   readonly done: string;
   /** If set, the user has to confirm this text first. */
   readonly warning?: string;
+  /** A button that does not apply now keeps its place, so that its neighbours do not move. */
+  readonly isDisabled?: boolean;
   readonly run: () => Promise<unknown>;
 }
 
-export function ActionButton({ label, done, warning, run }: Props) {
+export function ActionButton({ label, done, warning, isDisabled, run }: Props) {
   if (!mayWrite.value) return null;
   const click = async (): Promise<void> => {
     if (warning === undefined || (await ask(`${label}?`, warning, label))) await attempt(done, run);
   };
   return (
-    <button type="button" onClick={() => void click()}>
+    <button type="button" disabled={isDisabled} onClick={() => void click()}>
       {label}
     </button>
   );

@@ -7,13 +7,15 @@ interface Props {
   readonly title: string;
   /** The label of the submit button; without it, the dialog can only be closed. */
   readonly action: string | undefined;
+  /** The form cannot be submitted yet. */
+  readonly isDisabled?: boolean;
   /** The dialog closes if this resolves, and shows the error if it rejects. */
   readonly onSubmit: (fields: FormData) => Promise<void>;
   readonly onClose: () => void;
   readonly children: ComponentChildren;
 }
 
-export function FormDialog({ title, action, onSubmit, onClose, children }: Props) {
+export function FormDialog({ title, action, isDisabled, onSubmit, onClose, children }: Props) {
   const dialog = useRef<HTMLDialogElement>(null);
   const form = useFormState();
   const id = useId();
@@ -38,7 +40,7 @@ export function FormDialog({ title, action, onSubmit, onClose, children }: Props
               Cancel
             </button>
             {action !== undefined && (
-              <button type="submit" class="primary">
+              <button type="submit" class="primary" disabled={isDisabled}>
                 {action}
               </button>
             )}

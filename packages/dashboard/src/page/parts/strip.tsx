@@ -8,6 +8,8 @@ import { useEffect, useRef } from 'preact/hooks';
 import uPlot from 'uplot';
 import { onColours } from '../theme.ts';
 import './strip.css';
+import { timeText } from '../format/times.ts';
+import type { Mark } from '../live/long-history.ts';
 
 export interface Line {
   readonly name: string;
@@ -40,6 +42,8 @@ interface Props {
   readonly note?: string;
   /** Gets the time of a clicked sample, in seconds. Such a chart has no current value. */
   readonly onPick?: (seconds: number) => void;
+  /** The times with alarms, which are shaded. */
+  readonly marks?: readonly Mark[];
   readonly record: Record;
   /** Changes with the record. */
   readonly version: ReadonlySignal<number>;
@@ -83,8 +87,41 @@ export function Strip(props: Props) {
         {props.note && <p class="quiet small">{props.note}</p>}
       </figcaption>
       <div class="canvas" ref={canvas} aria-hidden="true" onClick={pick} />
+      {props.marks && (
+        <p class="marked quiet small">
+          {markText(props.marks, pointed.value === null ? undefined : record.times[at])}
+        </p>
+      )}
     </figure>
   );
+}
+
+/** Names the time under the pointer, and its alarms. */
+function markText(marks: readonly Mark[], seconds: number | undefined): string {
+  if (seconds === undefined)
+    return marks.length === 0 ? '' : 'Shaded times had alarms. Point at one to read them.';
+  const mark = marks.find(({ from, to }) => from <= seconds && seconds < to);
+  return `${timeText(1000 * seconds)}${mark ? `: ${mark.text}` : ''}`;
+}
+
+/** Shades the times with alarms, each at least three pixels wide. */
+function drawMarks(plot: uPlot, marks: readonly Mark[], colours: CSSStyleDeclaration): void {
+  const { ctx, bbox } = plot;
+  const widthMin = 3 * devicePixelRatio;
+  ctx.save();
+  for (const { from, to, isCritical } of marks) {
+    const right = Math.min(Math.round(plot.valToPos(to, 'x', true)), bbox.left + bbox.width);
+    const left = Math.max(
+      Math.min(Math.round(plot.valToPos(from, 'x', true)), right - widthMin),
+      bbox.left,
+    );
+    if (right <= left) continue;
+    ctx.fillStyle = colours.getPropertyValue(isCritical ? '--bad' : '--marked');
+    // A narrow mark needs more colour to be seen.
+    ctx.globalAlpha = right - left < 4 * widthMin ? 0.5 : 0.14;
+    ctx.fillRect(left, bbox.top, right - left, bbox.height);
+  }
+  ctx.restore();
 }
 
 /** The latest value at or shortly before index `at`. */
@@ -219,6 +256,7 @@ function draw(element: HTMLDivElement, props: Props, pointed: Signal<number | nu
       }),
     ],
     hooks: {
+      drawAxes: [plot => drawMarks(plot, props.marks ?? [], colours)],
       setCursor: [
         ({ cursor }) => {
           pointed.value = cursor.idx ?? null;

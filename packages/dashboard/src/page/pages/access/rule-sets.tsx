@@ -2,8 +2,8 @@
 import { type RuleSetSummary, settingsApi } from '../../api/settings.ts';
 import { count } from '../../format/units.ts';
 import { useResource } from '../../live/resource.ts';
-import { AccessWarnings } from '../../parts/alarms.tsx';
 import { type Column, LongList } from '../../parts/long-list.tsx';
+import { AccessWarnings } from '../../parts/problems/alarms.tsx';
 import { SearchField } from '../../parts/search-field.tsx';
 import { Empty, Failed, Loading } from '../../parts/states.tsx';
 import { linkTo, place } from '../../router.ts';

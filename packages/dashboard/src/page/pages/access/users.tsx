@@ -1,18 +1,21 @@
 /** Lists the stored users and those of password files, with a summary of their rights. */
 import { listText } from '@godwit/admin/wording';
+import { useState } from 'preact/hooks';
 import type { User } from '../../api/answers.ts';
 import { api } from '../../api/api.ts';
 import { ApiError } from '../../api/request.ts';
 import { rightsSummary } from '../../format/rule-words.ts';
 import { useResource } from '../../live/resource.ts';
-import { AccessWarnings } from '../../parts/alarms.tsx';
+import { useSettled } from '../../live/settled.ts';
 import { type Column, LongList } from '../../parts/long-list.tsx';
 import { attempt } from '../../parts/notices.tsx';
+import { AccessWarnings } from '../../parts/problems/alarms.tsx';
 import { saveFile } from '../../parts/save-file.ts';
 import { SearchField } from '../../parts/search-field.tsx';
 import { Empty, Failed, Loading } from '../../parts/states.tsx';
 import { linkTo, place } from '../../router.ts';
 import { mayGrant } from '../../session.ts';
+import { ManyUsersDialog, type UserFilter } from './many-users-dialog.tsx';
 import { UserImport } from './user-import.tsx';
 
 const none = <span class="quiet">none</span>;
@@ -90,7 +93,7 @@ export function Users() {
       <AccessWarnings />
       {data === undefined &&
         (error === undefined ? <Loading /> : <Failed why={error} retry={reload} />)}
-      {data && <UserList />}
+      {data && <UserList hasStore={data.hasStore} />}
       {(data === null || data?.hasStore === false) && (
         <Empty title="The broker keeps no users itself">
           It does with an authenticator of the type <code>store</code> in its configuration.
@@ -100,14 +103,47 @@ export function Users() {
   );
 }
 
-function UserList() {
-  const search = place.value.query.get('search') ?? '';
+/** Reads a search such as `meter site=north group:pumps`. A value with spaces stands in quotes. */
+function filterOf(search: string): UserFilter {
+  const attr: Record<string, string> = {};
+  let group: string | undefined;
+  const rest = search.replace(
+    /(?<=^|\s)(?:group:|([\w.-]+)=)(?:"([^"]*)"|(\S+))/g,
+    (_, name, quoted, plain) => {
+      if (name === undefined) group = quoted ?? plain;
+      else attr[name] = quoted ?? plain;
+      return '';
+    },
+  );
+  return { search: rest.trim(), group, attr };
+}
+
+function UserList({ hasStore }: { readonly hasStore: boolean }) {
+  const search = useSettled(place.value.query.get('search') ?? '').trim();
+  const [isChanging, setChanging] = useState(false);
+  const [changes, setChanges] = useState(0);
   const expiring = place.value.query.has('expiring');
   return (
     <>
       <search class="filters">
-        <SearchField label="Search" />
+        <SearchField label="Search by name, attribute=value or group:name" />
+        {mayGrant.value && hasStore && (
+          <button
+            type="button"
+            disabled={search === '' || expiring}
+            onClick={() => setChanging(true)}
+          >
+            Change these users
+          </button>
+        )}
       </search>
+      {isChanging && (
+        <ManyUsersDialog
+          where={filterOf(search)}
+          onChanged={() => setChanges(changes + 1)}
+          onClose={() => setChanging(false)}
+        />
+      )}
       {expiring && (
         <p class="total">
           These users have a certificate or an old password that ends soon.{' '}
@@ -117,11 +153,14 @@ function UserList() {
       <LongList
         label="Users"
         noun="user"
-        list={`${expiring} ${search}`}
+        list={`${changes} ${expiring} ${search}`}
         columns={columns}
         keyOf={({ name, file }) => `${file} ${name}`}
         load={(offset, limit, signal, cursor) =>
-          api.users({ search, expiring, offset, limit, cursor, sort: 'name', access: true }, signal)
+          api.users(
+            { ...filterOf(search), expiring, offset, limit, cursor, sort: 'name', access: true },
+            signal,
+          )
         }
         empty={
           <Empty

@@ -21,6 +21,7 @@ import { userOf } from './client-name.tsx';
 import { ClientTrace } from './client-trace.tsx';
 import { protocolNames } from './protocol-names.ts';
 import { RefusalsOf } from './refused.tsx';
+import { ClientCounts } from './traffic.tsx';
 
 const refreshMs = 2_000;
 const rowsMax = 50;
@@ -41,6 +42,7 @@ export function ClientPage() {
         {data && mayWrite.value && <Actions client={data} changed={client.reload} />}
       </header>
       {data !== undefined && <State client={data} />}
+      {data?.isConnected && <ClientCounts id={id} />}
       {id !== '' && (
         <>
           <RefusalsOf title="Refusals and disconnects" about={{ clientId: id }} />
@@ -109,11 +111,14 @@ function Actions({ client, changed }: ActionProps) {
   };
   return (
     <div class="actions">
-      {isConnected && (
-        <button type="button" title={returns} onClick={() => void disconnect()}>
-          Disconnect
-        </button>
-      )}
+      <button
+        disabled={!isConnected}
+        type="button"
+        title={returns}
+        onClick={() => void disconnect()}
+      >
+        Disconnect
+      </button>
       <a class="button" href={linkTo('/client-limits', { kind: 'clientId', value: clientId })}>
         Limit
       </a>
@@ -189,7 +194,7 @@ function factsOf(client: Session): readonly Fact[] {
     ['Session', expirySeconds === 0 ? 'ends with the connection' : `kept ${kept}`],
     ['On disk', client.isDurable ? 'yes' : 'no'],
     ['Will', client.hasWill ? 'yes' : 'no'],
-    ['Waiting', `${count(client.queuedMessages)}, ${bytes(client.queuedBytes)}`],
+    ['Waiting', `${counted(client.queuedMessages, 'message')} (${bytes(client.queuedBytes)})`],
     ['In flight', count(client.inflightMessages)],
     ['Unread', bytes(connection?.outboundBytes ?? 0)],
     ...(client.home === undefined ? [] : [['Home', String(client.home)] as const]),
@@ -202,7 +207,7 @@ function connectionFacts(connection: Session['connection']): readonly Fact[] {
     ['Connected', `for ${duration(connection.connectedSeconds)}`],
     ['Last packet', ago(connection.silentSeconds)],
     ['Keep-alive timeout', silenceText(connection.silentSecondsMax)],
-    ['Address', `${connection.remoteAddress}, ${connection.remotePort}`],
+    ['Address', `${connection.remoteAddress}, port ${connection.remotePort}`],
     ['User', connection.username ?? '–'],
     ['Protocol', `MQTT ${protocolNames[connection.protocolVersion]}`],
   ];

@@ -1,8 +1,9 @@
 /** Refusals in sentences, each with the button or link that removes its cause. */
 
+import { eventText } from '@godwit/admin/internal';
 import { systemClock } from '@godwit/runtime';
 import { useState } from 'preact/hooks';
-import type { RefusedAnswer } from '../../api/answers.ts';
+import type { Cause, RefusedAnswer } from '../../api/answers.ts';
 import { api } from '../../api/api.ts';
 import { nullIfMissing } from '../../api/request.ts';
 import { refusalSection } from '../../format/manual-places.ts';
@@ -17,53 +18,81 @@ import {
 import { shortTime } from '../../format/times.ts';
 import { counted, sentence } from '../../format/units.ts';
 import { ManualLink } from '../../manual-link.tsx';
-import { FixLinks } from '../../parts/alarms.tsx';
 import { attempt } from '../../parts/notices.tsx';
+import { FixLink, useStillOrder } from '../../parts/problems/problem-lines.tsx';
 import { ask } from '../../parts/question.tsx';
 import { linkTo } from '../../router.ts';
 import { mayGrant, mayWrite } from '../../session.ts';
 import { onDemand } from '../on-demand.tsx';
 import './refusal-list.css';
+import type { Fix } from '../../format/alarm-fix.ts';
 
 const AllowDialog = onDemand('AllowDialog');
-
-const events = {
-  connect: 'could not connect',
-  disconnect: 'was disconnected',
-  publish: 'could not publish',
-  subscribe: 'could not subscribe',
-  drop: 'missed a message',
-} as const;
 
 interface Props {
   readonly rows: readonly RefusedAnswer[];
   /** Loads the rows again. */
   readonly onAllowed: () => Promise<void>;
+  /** The cause that stands above the rows, which they then do not repeat. */
+  readonly within?: Cause | undefined;
 }
 
-export function RefusalList({ rows, onAllowed }: Props) {
-  // The dialog keeps its refusal, although the list goes on changing.
+const keyOf = (row: RefusedAnswer): string =>
+  `${row.home} ${row.firstAtMs} ${refusalKey(row.kind === 'publish' || row.kind === 'drop' ? { ...row, topic: '', detail: '' } : row)}`;
+
+export function RefusalList({ rows, onAllowed, within }: Props) {
+  const [list, shown] = useStillOrder(rows, keyOf);
+  return (
+    <ul class="refusals" aria-label="Refusals" ref={list}>
+      {shown.map(row => (
+        <li key={keyOf(row)}>
+          <Story row={row} within={within} />
+          {!(within && commonFix(within)) && <Cure row={row} onAllowed={onAllowed} />}
+        </li>
+      ))}
+    </ul>
+  );
+}
+
+/** The link that cures all clients of a cause; undefined if each client has its own cure. */
+export function commonFix({ latest }: Cause): Fix | undefined {
+  const fix = refusalFix(latest);
+  return latest.missing || fix?.path === '/user' || fix?.path === '/client' ? undefined : fix;
+}
+
+/** The button or link that removes the cause of one client's refusal, or the note that it is removed. */
+export function Cure({
+  row,
+  onAllowed,
+}: Pick<Props, 'onAllowed'> & { readonly row: RefusedAnswer }) {
+  // The dialog keeps its refusal, although the row goes on changing.
   const [asked, setAsked] = useState<RefusedAnswer | null>(null);
   return (
     <>
-      <ul class="refusals" aria-label="Refusals">
-        {rows.map(row => (
-          <li key={`${row.home} ${refusalKey(row)}`}>
-            <Story {...row} />
-            {isSolved(row) ? (
-              <b class={row.hasMoreTopics ? undefined : 'online'}>
-                {row.hasMoreTopics ? 'its latest topics are allowed' : 'allowed now'}
-              </b>
-            ) : (
-              <Remedy row={row} onAllow={() => setAsked(row)} />
-            )}
-          </li>
-        ))}
-      </ul>
+      {isSolved(row) ? (
+        <b class={row.hasMoreTopics ? undefined : 'online'}>
+          {row.hasMoreTopics ? 'its latest topics are allowed' : 'allowed now'}
+        </b>
+      ) : (
+        <Remedy row={row} onAllow={() => setAsked(row)} />
+      )}
       {asked && (
         <AllowDialog refusal={asked} onAllowed={onAllowed} onClose={() => setAsked(null)} />
       )}
     </>
+  );
+}
+
+/** What to change, with the link to the manual. */
+export function Advice(row: RefusedAnswer) {
+  const advice = lacksLogin(row)
+    ? 'Add a user, and enter its name and password on the device. To let clients in without a login, set auth.allowAnonymous.'
+    : row.advice;
+  return (
+    <p class="quiet small">
+      {row.missing === undefined && advice}{' '}
+      <ManualLink to={refusalSection(row.kind, row.cause, row.mistake)} />
+    </p>
   );
 }
 
@@ -77,9 +106,9 @@ function rightsText(row: RefusedAnswer): string {
   return `It lacks the right to subscribe to ${missing.map(one => one.topic).join(' and ')}.`;
 }
 
-function Story(row: RefusedAnswer) {
-  const { kind, cause, clientId, username, address, topic, reason, detail, advice, home } = row;
-  // For these causes the detail says all that the general reason and advice do.
+function Story({ row, within }: Pick<Props, 'within'> & { readonly row: RefusedAnswer }) {
+  const { kind, cause, clientId, username, address, topic, reason, detail, home } = row;
+  // For these causes the detail says all that the general reason does.
   const isExplained = detail !== '' && (cause === 'not_authorized' || cause === 'bad_credentials');
   const rights = rightsText(row);
   const said =
@@ -101,7 +130,7 @@ function Story(row: RefusedAnswer) {
         <b>
           {clientId ? <a href={linkTo('/client', { id: clientId })}>{clientId}</a> : 'A client'}
         </b>{' '}
-        {row.mistake === 'star-in-filter' ? 'subscribed' : events[kind]}
+        {eventText(row)}
         {kind === 'disconnect' && row.count > 1 && (
           <b class="refused"> {counted(row.count, 'time')}</b>
         )}
@@ -110,20 +139,11 @@ function Story(row: RefusedAnswer) {
             {kind === 'drop' ? ' on' : ' to'} <code>{topic}</code>
           </>
         )}
-        . {isExplained ? sentence(said) : `${reason} ${detail && sentence(detail)}`} {rights}
+        . {!within && !isExplained && reason} {said && !within?.detail && sentence(said)} {rights}
       </p>
       <Topics {...row} />
-      {lacksLogin(row) && (
-        <p class="quiet small">
-          Add a user, and enter its name and password on the device. To let clients in without a
-          login, set <code>auth.allowAnonymous</code>.
-        </p>
-      )}
-      {!isExplained && rights === '' && <p class="quiet small">{advice}</p>}
-      <p class="quiet small">
-        {facts.filter(Boolean).join(' · ')} ·{' '}
-        <ManualLink to={refusalSection(kind, cause, row.mistake)} />
-      </p>
+      <p class="quiet small">{facts.filter(Boolean).join(' · ')}</p>
+      {!within && <Advice {...row} />}
     </div>
   );
 }
@@ -167,5 +187,5 @@ function Remedy({ row, onAllow }: { readonly row: RefusedAnswer; readonly onAllo
   }
   const fix = refusalFix(row);
   const isOffered = fix !== undefined && (mayGrant.value || !fix.addsUser);
-  return isOffered ? <FixLinks fixes={[fix]} /> : null;
+  return isOffered ? <FixLink {...fix} /> : null;
 }

@@ -1,13 +1,16 @@
-/** Refused clients and dropped messages, with the reason and what to change. */
+/** Refused clients and dropped messages, with one line for each cause. */
 
 import type { ApiQuery } from '@godwit/admin/internal';
 import { useSignal } from '@preact/signals';
 import { useEffect } from 'preact/hooks';
 import { api } from '../../api/api.ts';
 import { useResource } from '../../live/resource.ts';
+import { useSettled } from '../../live/settled.ts';
 import { Choice } from '../../parts/choice.tsx';
 import { Listed } from '../../parts/listed.tsx';
+import { ProblemLines } from '../../parts/problems/problem-lines.tsx';
 import { linkTo, place } from '../../router.ts';
+import { causeProblems, useCauses } from './causes.tsx';
 import { RefusalList } from './refusal-list.tsx';
 
 type Query = ApiQuery<'get /refused'>;
@@ -34,11 +37,8 @@ export function Refused() {
   useEffect(() => {
     search.value = asked;
   }, [asked]);
-  const list = useRefusals({
-    limit: 200,
-    kind: kind.value || undefined,
-    find: search.value || undefined,
-  });
+  const find = useSettled(search.value) || undefined;
+  const list = useCauses({ limit: 200, kind: kind.value || undefined, find });
   return (
     <>
       <header class="head">
@@ -46,7 +46,7 @@ export function Refused() {
         <input
           type="search"
           aria-label="Search refusals"
-          placeholder="Search"
+          placeholder="Client, user or topic"
           value={search.value}
           onInput={event => {
             search.value = event.currentTarget.value;
@@ -70,8 +70,11 @@ export function Refused() {
           </>
         }
       >
-        {items => <RefusalList rows={items} onAllowed={list.reload} />}
+        {items => (
+          <ProblemLines label="Causes" problems={causeProblems(items, list.reload, find)} />
+        )}
       </Listed>
+      {list.data?.hasMore && <p class="quiet">There are older causes. Search to find them.</p>}
     </>
   );
 }

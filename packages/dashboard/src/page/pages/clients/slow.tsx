@@ -3,7 +3,7 @@ import type { Session } from '../../api/answers.ts';
 import { api } from '../../api/api.ts';
 import { areAllEmpty } from '../../format/comfort.ts';
 import { ago } from '../../format/times.ts';
-import { bytes, count } from '../../format/units.ts';
+import { bytes, count, counted } from '../../format/units.ts';
 import { useResource } from '../../live/resource.ts';
 import { Listed, wholeItems } from '../../parts/listed.tsx';
 import { SimpleTable } from '../../parts/simple-table.tsx';
@@ -106,7 +106,7 @@ function Table({
           title: 'Waiting',
           isNumber: true,
           cell: ({ queuedMessages, queuedBytes }) =>
-            `${count(queuedMessages)}, ${bytes(queuedBytes)}`,
+            `${counted(queuedMessages, 'message')} (${bytes(queuedBytes)})`,
         },
         {
           title: 'In flight',

@@ -1,11 +1,13 @@
-/** The clients that send and receive the most. */
+/** The clients that send and receive the most, and the counts of one client. */
 
 import type { ClientTraffic as Row, TrafficQuery } from '@godwit/broker';
 import { useSignal } from '@preact/signals';
 import { call } from '../../api/request.ts';
 import { bytes, count } from '../../format/units.ts';
 import { useResource } from '../../live/resource.ts';
+import { updates } from '../../live/updates.ts';
 import { Choice } from '../../parts/choice.tsx';
+import { Facts } from '../../parts/facts.tsx';
 import { Listed } from '../../parts/listed.tsx';
 import { SimpleTable } from '../../parts/simple-table.tsx';
 import { linkTo } from '../../router.ts';
@@ -66,5 +68,31 @@ export function Traffic() {
         )}
       </Listed>
     </>
+  );
+}
+
+/** What a connected client has sent and received. */
+export function ClientCounts({ id }: { readonly id: string }) {
+  // Each measurement looks at every connection, so a large broker rests longer.
+  const everyMs = Math.max(refreshMs, (updates.latest.peek()?.now.connectionsOpen ?? 0) / 10);
+  const row = useResource(
+    id,
+    signal => call('get /traffic', { query: { clientId: id }, signal }),
+    everyMs,
+  ).data?.items[0];
+  const figure = (name: keyof Row['total'], format: typeof count): string =>
+    row ? `${format(row.total[name])} (${format(row.perSecond[name])}/s)` : '…';
+  return (
+    <section class="latest-refusals">
+      <h2>On this connection</h2>
+      <Facts
+        facts={[
+          ['Messages from it', figure('messagesIn', count)],
+          ['Messages to it', figure('messagesOut', count)],
+          ['Bytes from it', figure('bytesIn', bytes)],
+          ['Bytes to it', figure('bytesOut', bytes)],
+        ]}
+      />
+    </section>
   );
 }

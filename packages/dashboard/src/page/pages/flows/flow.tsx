@@ -6,7 +6,7 @@ import { deliveredOf } from '../../format/delivered.ts';
 import { fullTime } from '../../format/times.ts';
 import { bytes, count, counted, duration, rate } from '../../format/units.ts';
 import { History } from '../../live/history.ts';
-import { useResource } from '../../live/resource.ts';
+import { useResource, withoutPolls } from '../../live/resource.ts';
 import { ActionButton } from '../../parts/action-button.tsx';
 import { type Fact, Facts } from '../../parts/facts.tsx';
 import { notify } from '../../parts/notices.tsx';
@@ -16,7 +16,7 @@ import { Strip } from '../../parts/strip.tsx';
 import { goTo, linkTo, place } from '../../router.ts';
 import { mayWrite } from '../../session.ts';
 import { FlowRule } from './flow-rule.tsx';
-import { errorOf, roomOf, routeOf } from './flows.tsx';
+import { errorOf, routeOf, usedOf } from './flows.tsx';
 
 const chartSeconds = 600;
 const deadLettersMax = 50;
@@ -67,10 +67,11 @@ function factsOf(flow: Flow): Fact[] {
     ['Waiting', counted(flow.waitingMessages, 'message')],
     ['Behind', duration(flow.behindSeconds)],
     ['Backlog size', bytes(flow.waitingBytes)],
-    ['Room', `${roomOf(flow)} of ${bytes(flow.bytesMax)}`],
+    ['Space used', `${usedOf(flow)} of ${bytes(flow.bytesMax)}`],
     deliveredOf(flow),
     ['Filtered out', count(flow.counts.filtered)],
     ...(flow.skippedRows === undefined ? [] : [['Rows skipped', count(flow.skippedRows)] as const]),
+    ['Dead letters', count(flow.deadLetters)],
     ['Dropped', count(flow.counts.dropped)],
     ['Loops stopped', count(flow.counts.loop)],
     ...(flow.homes ? [['Runs on', counted(flow.homes.length, 'home')] as const] : []),
@@ -86,7 +87,7 @@ function Controls({ flow, reload }: { readonly flow: Flow; readonly reload: () =
   const warning = `This deletes all waiting messages, currently ${count(waitingMessages)}.`;
   if (state === 'gone') {
     const remove = async (): Promise<void> => {
-      const result = await flowsApi.remove(name);
+      const result = await withoutPolls(() => flowsApi.remove(name));
       if (result.warning) notify(result.warning, true);
       goTo('/flows');
     };
@@ -97,7 +98,7 @@ function Controls({ flow, reload }: { readonly flow: Flow; readonly reload: () =
     );
   }
   return (
-    <div class="actions">
+    <div class="actions flow-controls">
       {flow.isStored && mayWrite.value && (
         <>
           <a class="button" href={linkTo('/flow-editor', { name })}>
@@ -107,21 +108,23 @@ function Controls({ flow, reload }: { readonly flow: Flow; readonly reload: () =
             label="Delete"
             done={`${name} is deleted`}
             warning="The flow stops. Its waiting messages stay until you remove it."
-            run={() => flowsApi.remove(name).then(() => goTo('/flows'))}
+            run={() => withoutPolls(() => flowsApi.remove(name)).then(() => goTo('/flows'))}
           />
         </>
       )}
-      {waitingMessages > 0 && (
-        <ActionButton
-          label="Skip backlog"
-          done="The backlog is deleted"
-          warning={warning}
-          run={act('skip')}
-        />
-      )}
-      {(state === 'waiting' || state === 'failed') && (
-        <ActionButton label="Connect now" done="Connecting" run={act('resume')} />
-      )}
+      <ActionButton
+        label="Skip backlog"
+        done="The backlog is deleted"
+        warning={warning}
+        isDisabled={waitingMessages === 0}
+        run={act('skip')}
+      />
+      <ActionButton
+        label="Connect now"
+        done="Connecting"
+        isDisabled={state !== 'waiting' && state !== 'failed'}
+        run={act('resume')}
+      />
       {state === 'paused' ? (
         <ActionButton label="Resume" done={`${name} is resumed`} run={act('resume')} />
       ) : (

@@ -10,7 +10,7 @@ import { linkTo } from '../../router.ts';
 import { mayWrite } from '../../session.ts';
 import './flows.css';
 
-export const roomOf = (flow: Flow): string => `${Math.round(flow.room * 100)}%`;
+export const usedOf = (flow: Flow): string => `${Math.round(100 - flow.room * 100)}%`;
 
 export const routeOf = ({ from, to }: Flow): string =>
   from && to ? `${from} → ${to}` : 'No longer in the configuration';
@@ -54,11 +54,10 @@ const columns: readonly SimpleColumn<Flow>[] = [
     isMinor: true,
     cell: flow => <Amount value={flow.behindSeconds} format={duration} />,
   },
-  { title: 'Room', isNumber: true, isMinor: true, cell: roomOf },
+  { title: 'Space used', isNumber: true, isMinor: true, cell: usedOf },
   {
     title: 'Dead letters',
     isNumber: true,
-    isMinor: true,
     cell: flow => <Amount value={flow.deadLetters} format={count} />,
   },
 ];

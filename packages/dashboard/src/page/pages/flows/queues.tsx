@@ -11,6 +11,7 @@ import { Amount } from '../../parts/amount.tsx';
 import { Facts } from '../../parts/facts.tsx';
 import { Listed } from '../../parts/listed.tsx';
 import { type SimpleColumn, SimpleTable } from '../../parts/simple-table.tsx';
+import { linkTo } from '../../router.ts';
 import { BacklogForm, BacklogLink, BacklogPage, oldestOf, sizeOf } from '../backlog-parts.tsx';
 
 const refreshMs = 2_000;
@@ -67,6 +68,12 @@ export function QueuePage() {
     <BacklogPage kind="queues" list={list}>
       {queue => (
         <>
+          {queue.lacksWorkers && (
+            <p class="caution">
+              No worker is subscribed to <code>$queue/{queue.name}</code>. Start one, or{' '}
+              <a href={linkTo('/refused')}>see whether it is refused</a>.
+            </p>
+          )}
           <Facts
             facts={[
               ['Unfinished jobs', count(queue.waitingMessages)],
@@ -80,11 +87,12 @@ export function QueuePage() {
               ['Subscribe to', `$queue/${queue.name}`],
             ]}
           />
-          {queue.state === 'active' && queue.waitingMessages > 0 && (
+          {queue.state === 'active' && (
             <p class="attribute">
               <ActionButton
                 label="Delete all jobs"
                 done="The jobs are deleted"
+                isDisabled={queue.waitingMessages === 0}
                 warning={`This deletes all waiting jobs, currently ${count(queue.waitingMessages)}.`}
                 run={() => queuesApi.act(queue.name, 'purge').then(list.reload)}
               />
@@ -127,13 +135,12 @@ function actionsColumn(
     title: 'Actions',
     cell: job => (
       <div class="actions">
-        {(!('state' in job) || job.state === 'paused') && (
-          <ActionButton
-            label="Retry"
-            done={`Job ${job.offset} is tried again`}
-            run={() => queuesApi.retryJob(name, list, job.offset).then(reload)}
-          />
-        )}
+        <ActionButton
+          isDisabled={'state' in job && job.state !== 'paused'}
+          label="Retry"
+          done={`Job ${job.offset} is tried again`}
+          run={() => queuesApi.retryJob(name, list, job.offset).then(reload)}
+        />
         <ActionButton
           label="Delete"
           done={`Job ${job.offset} is deleted`}

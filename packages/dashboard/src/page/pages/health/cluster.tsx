@@ -7,7 +7,7 @@ import {
 } from '../../api/cluster.ts';
 import { bytes, count } from '../../format/units.ts';
 import { useResource } from '../../live/resource.ts';
-import { AlarmList } from '../../parts/alarms.tsx';
+import { AlarmList } from '../../parts/problems/alarms.tsx';
 import { type SimpleColumn, SimpleTable } from '../../parts/simple-table.tsx';
 import { Empty, Failed, Loading } from '../../parts/states.tsx';
 import { Homes } from './homes.tsx';

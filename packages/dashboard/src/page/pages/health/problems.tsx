@@ -1,37 +1,36 @@
-/** Earlier alarms, unclean starts and lost connections, from the broker's record of events. */
-import { alarmCourse, lostAdvice, lostConnections, lostText } from '@godwit/admin/internal';
-import type { ClientDepartures } from '@godwit/broker/internal';
+/** The broker's record of events, with one line for each alarm and each cause. */
+import {
+  alarmCourse,
+  causeCourse,
+  lostAdvice,
+  lostCauseText,
+  lostConnections,
+  lostText,
+} from '@godwit/admin/internal';
+import type { Spread } from '@godwit/broker/internal';
 import { systemClock } from '@godwit/runtime';
 import type { RecordedAlarm } from '../../api/answers.ts';
 import { api } from '../../api/api.ts';
-import { shortTime } from '../../format/times.ts';
-import { sentence } from '../../format/units.ts';
+import { isOpen, isUnsteady } from '../../format/comfort.ts';
+import { timeText } from '../../format/times.ts';
 import { useResource } from '../../live/resource.ts';
-import { Listed } from '../../parts/listed.tsx';
+import { Listed, wholeItems } from '../../parts/listed.tsx';
+import { Alarms } from '../../parts/problems/alarms.tsx';
+import { type Problem, ProblemLines } from '../../parts/problems/problem-lines.tsx';
 import { linkTo } from '../../router.ts';
-import { RefusalsOf } from '../clients/refused.tsx';
+import { causeProblems, useCauses } from '../clients/causes.tsx';
 
 const refreshMs = 5_000;
 const limit = 100;
 
-const timeText = (atMs: number): string => shortTime(atMs, systemClock.wallMs());
-
-export function useProblems() {
-  const past = useResource('history', signal => api.alarmHistory({ limit }, signal), refreshMs);
-  const lost = useResource(
-    'lost',
-    async signal => {
-      const page = await api.departures({ lost: true, limit }, signal);
-      // A home of an older version also lists the clients that have lost no connection.
-      return { ...page, items: page.items.filter(one => lostConnections(one).length > 0) };
-    },
-    refreshMs,
-  );
-  return { past, lost };
+export function useAlarmHistory() {
+  return useResource('history', signal => api.alarmHistory({ limit }, signal), refreshMs);
 }
 
 export function Problems() {
-  const { past, lost } = useProblems();
+  const past = useAlarmHistory();
+  const causes = useCauses({ limit });
+  const lost = causes.data?.lost;
   const status = useResource('status', api.status).data;
   return (
     <>
@@ -45,65 +44,104 @@ export function Problems() {
       )}
       <section>
         <h2>Alarms and unclean starts</h2>
+        <Alarms />
         <Listed list={past} none="No alarm is recorded.">
-          {items => <ProblemList alarms={items} />}
+          {items => (
+            <ProblemLines
+              label="Earlier alarms"
+              problems={items.filter(one => one.state !== 'raised').map(endedProblem)}
+            />
+          )}
         </Listed>
       </section>
       <section>
         <h2>Lost connections</h2>
-        <Listed
-          list={lost}
-          none="No broken connection is recorded. A device that goes silent is listed among the disconnects."
-        >
-          {items => <ProblemList clients={items} />}
+        {lost ? (
+          <ProblemLines label="Lost connections" problems={[lostProblem(lost)]} />
+        ) : (
+          wholeItems(causes) && (
+            <p class="quiet">
+              No broken connection is recorded. A device that goes silent is listed among the
+              disconnects.
+            </p>
+          )
+        )}
+      </section>
+      <section>
+        <div class="section-head">
+          <h2>Refusals, disconnects and drops</h2>
+          <a href={linkTo('/refused')}>Search</a>
+        </div>
+        <Listed list={causes} none="No refusal is recorded.">
+          {items => <ProblemLines label="Causes" problems={causeProblems(items, causes.reload)} />}
         </Listed>
       </section>
-      <RefusalsOf title="Latest refusals, disconnects and drops" about={{}} />
-      <p>
-        <a href={linkTo('/refused')}>Search all refusals</a>
-      </p>
     </>
   );
 }
 
-interface ListProps {
-  readonly alarms?: readonly RecordedAlarm[];
-  readonly clients?: readonly ClientDepartures[];
+export function endedProblem(alarm: RecordedAlarm): Problem {
+  const { message, summary = message, nextStep, firstAtMs, lastAtMs, home } = alarm;
+  return {
+    key: `${home} ${firstAtMs} ${message}`,
+    tone: 'past',
+    title: summary,
+    when: [timeText(lastAtMs), ...alarmCourse(alarm, timeText)].join(', '),
+    details:
+      alarm.code === 'start-unclean' ? (
+        <p>Next step: {nextStep}.</p>
+      ) : (
+        <p>
+          At its worst, the alarm said: <q>{message}</q>
+        </p>
+      ),
+  };
 }
 
-export function ProblemList({ alarms = [], clients = [] }: ListProps) {
+export function lostProblem(lost: Spread): Problem {
+  const nowMs = systemClock.wallMs();
+  return {
+    key: 'lost',
+    tone: isUnsteady(lost) && isOpen(lost, nowMs) ? 'warning' : 'past',
+    title: lostCauseText(lost),
+    when: causeCourse(lost, nowMs, timeText),
+    opener: 'Show the clients',
+    details: <LostClients />,
+  };
+}
+
+function LostClients() {
+  const list = useResource('lost', signal => api.departures({ lost: true, limit }, signal));
   return (
-    <ul class="refusals">
-      {alarms.map(alarm => (
-        <li key={`${alarm.firstAtMs} ${alarm.message}`}>
-          <div>
-            <p>{sentence(alarm.message)}</p>
-            {alarm.nextStep && <p class="quiet small">Next step: {alarm.nextStep}.</p>}
-            <p class="quiet small">
-              {[timeText(alarm.lastAtMs), ...alarmCourse(alarm, timeText)].join(' · ')}
-            </p>
-          </div>
-        </li>
-      ))}
-      {clients.map(client => {
-        const [{ atMs, remoteAddress }] = lostConnections(client);
-        return (
-          <li key={`${atMs} ${client.clientId}`}>
-            <div>
-              <p>
-                <b>
-                  <a href={linkTo('/client', { id: client.clientId })}>{client.clientId}</a>
-                </b>{' '}
-                {lostText(client)}.
-              </p>
-              <p class="quiet small">{lostAdvice}</p>
-              <p class="quiet small">
-                {timeText(atMs)} · from {remoteAddress}
-              </p>
-            </div>
-          </li>
-        );
-      })}
-    </ul>
+    <>
+      <p class="quiet small">{lostAdvice}</p>
+      <Listed list={list} none="The record no longer has these clients.">
+        {items => (
+          <ul class="refusals">
+            {items.map(client =>
+              // A home of an older version also lists the clients that have lost no connection.
+              lostConnections(client)
+                .slice(0, 1)
+                .map(({ atMs, remoteAddress }) => (
+                  <li key={client.clientId}>
+                    <div>
+                      <p>
+                        <b>
+                          <a href={linkTo('/client', { id: client.clientId })}>{client.clientId}</a>
+                        </b>{' '}
+                        {lostText(client)}.
+                      </p>
+                      <p class="quiet small">
+                        {timeText(atMs)} · from {remoteAddress}
+                      </p>
+                    </div>
+                  </li>
+                )),
+            )}
+          </ul>
+        )}
+      </Listed>
+      {list.data?.next && <p class="quiet small">These are only the latest clients.</p>}
+    </>
   );
 }

@@ -85,7 +85,8 @@ function Clients() {
       figure={online && atLeast(isPartial(online)) + count(online.total ?? 0)}
       unit="online"
     >
-      {offline && (
+      {/* A device that leaves no session or presence record is not counted, so "0 offline" could be false. */}
+      {offline && (offline.total > 0 || isPartial(offline)) && (
         <span>
           {atLeast(isPartial(offline))}
           {count(offline.total ?? 0)} offline{isLarge && ' with a session'}

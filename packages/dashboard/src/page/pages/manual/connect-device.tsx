@@ -1,5 +1,4 @@
 /** The manual's programs for a device, with this broker's address, and the device's attempts. */
-import type { CertificateAnswer } from '@godwit/admin';
 import { api } from '../../api/api.ts';
 import { call } from '../../api/request.ts';
 import {
@@ -10,6 +9,7 @@ import {
   isLoopback,
 } from '../../format/device-programs.ts';
 import { useResource } from '../../live/resource.ts';
+import { useSettled } from '../../live/settled.ts';
 import { ManualLink } from '../../manual-link.tsx';
 import { Choice } from '../../parts/choice.tsx';
 import { copyText } from '../../parts/clipboard.ts';
@@ -32,20 +32,22 @@ async function loadFacts(signal: AbortSignal) {
     textOf(devicePage),
   ]);
   const values = new Map(config.items.map(({ key, value }) => [key, value]));
-  const certificateOn = (port: string): CertificateAnswer | undefined => {
-    const [portKey = ''] =
-      [...values].find(
-        ([key, value]) => /^listeners\.\d+\.port$/.test(key) && value === Number(port),
-      ) ?? [];
-    const file = values.get(portKey.replace('port', 'cert'));
+  const settingOf = (port: string, at: number, name: string): unknown => {
     // The configuration does not have a port that the system or systemd has chosen.
-    return certificates.items.find(one => one.file === file) ?? certificates.items.at(0);
+    const [portKey] = [...values].find(
+      ([key, value]) => /^listeners\.\d+\.port$/.test(key) && value === Number(port),
+    ) ?? [`listeners.${at}.port`];
+    return values.get(portKey.replace('port', name));
   };
-  const listeners = status.listeners.flatMap(url => {
+  const listeners = status.listeners.flatMap((url, at) => {
     const [, scheme, bound, port] = /^(mqtts?):\/\/(.*):(\d+)$/.exec(url) ?? [];
     if (scheme === undefined) return [];
     const hasTls = scheme === 'mqtts';
-    return { url, bound, port, hasTls, certificate: hasTls ? certificateOn(port) : undefined };
+    const certificate =
+      certificates.items.find(one => one.file === settingOf(port, at, 'cert')) ??
+      certificates.items.at(0);
+    const mountPoint = String(settingOf(port, at, 'mountPoint') ?? '');
+    return { url, bound, port, hasTls, mountPoint, certificate: hasTls ? certificate : undefined };
   });
   listeners.sort((a, b) => +isLoopback(a.bound) - +isLoopback(b.bound) || +b.hasTls - +a.hasTls);
   return { listeners, hasUsers: status.hasUsers, pages, text };
@@ -107,12 +109,7 @@ function Steps(facts: Facts) {
           The device accepts only an address that the certificate covers: {certificate.names}.
         </p>
       )}
-      <p>
-        The device needs{' '}
-        {facts.hasUsers ? <a href={linkTo('/user', { name })}>the user {name}</a> : 'a login'}, with
-        the right to publish and subscribe to <code>devices/{name}/#</code>. In the program, replace{' '}
-        <code>secret</code> with its password.
-      </p>
+      <Login name={name} hasUsers={facts.hasUsers} mountPoint={listener.mountPoint} />
       {hasTls ? (
         <Authority pem={certificate?.authority} />
       ) : (
@@ -124,6 +121,50 @@ function Steps(facts: Facts) {
       </section>
       <Program {...facts} settings={{ host, port, hasTls, name }} />
     </div>
+  );
+}
+
+interface LoginProps {
+  readonly name: string;
+  readonly hasUsers: boolean;
+  /** The listener's mount point, with its placeholders; empty without one. */
+  readonly mountPoint: string;
+}
+
+/** Says which user and which right the device needs. Rules see topics with their mount point. */
+function Login({ name, hasUsers, mountPoint }: LoginProps) {
+  const search = useSettled(hasUsers && mountPoint.includes('${') ? name : '');
+  const users = useResource(search, async signal =>
+    search === '' ? [] : (await api.users({ search, sort: 'name' }, signal)).items,
+  ).data;
+  const attributes = users?.find(one => one.name === name)?.attributes;
+  const placeholder = /\$\{(.+?)\}/g;
+  const prefix = mountPoint.replace(placeholder, (whole, key) => attributes?.[key] ?? whole);
+  const lacking = Array.from(prefix.matchAll(placeholder), ([, key]) => key);
+  return (
+    <>
+      <p>
+        The device needs{' '}
+        {hasUsers ? <a href={linkTo('/user', { name })}>the user {name}</a> : 'a login'}, with the
+        right to publish and subscribe to{' '}
+        <code>
+          {prefix}devices/{name}/#
+        </code>
+        . In the program, replace <code>secret</code> with its password.
+      </p>
+      {prefix !== '' && (
+        <p>
+          This listener puts its mount point <code>{prefix}</code> before the device’s topics. The
+          program leaves it out; rules and the dashboard have it.
+        </p>
+      )}
+      {users && lacking.length > 0 && (
+        <p class="caution">
+          The listener refuses the device unless its login has a value for{' '}
+          <code>{lacking.join(', ')}</code>. For a stored user, that is an attribute.
+        </p>
+      )}
+    </>
   );
 }
 

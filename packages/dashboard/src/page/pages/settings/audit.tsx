@@ -14,7 +14,7 @@ import './audit.css';
 const refreshMs = 5_000;
 const entriesMax = 1_000;
 /** Upper bounds on what is shown of one entry, such as an import of thousands of users. */
-const [sentencesMax, valuesMax] = [20, 20];
+const [sentencesMax, valuesMax] = [5, 20];
 /** A longer value is folded. */
 const lettersShown = 160;
 

@@ -118,11 +118,12 @@ function Report({ issues, changes }: ConfigReport) {
   if (changes.length === 0) return null;
   return (
     <section class="report" aria-label="Changes">
-      <h2>{counted(changes.length, 'value')} changed since it was read</h2>
+      <h2>A reload would change {counted(changes.length, 'value')}</h2>
       <ul>
         {changes.map(({ key, before, after, isLive }) => (
           <li key={key}>
-            <code>{key}</code> from <code>{textOf(before)}</code> to <code>{textOf(after)}</code>
+            <code>{key}</code> is <code>{textOf(before)}</code> now, and would become{' '}
+            <code>{textOf(after)}</code>
             {!isLive && ', after a restart'}
           </li>
         ))}

@@ -4,10 +4,12 @@ import { shortPayload } from '../../format/payload.ts';
 import { fullTime } from '../../format/times.ts';
 import { count, counted, duration } from '../../format/units.ts';
 import { useResource } from '../../live/resource.ts';
+import { useSettled } from '../../live/settled.ts';
 import { Facts } from '../../parts/facts.tsx';
 import { Listed } from '../../parts/listed.tsx';
+import { SearchField } from '../../parts/search-field.tsx';
 import { type SimpleColumn, SimpleTable } from '../../parts/simple-table.tsx';
-import { linkTo } from '../../router.ts';
+import { linkTo, place } from '../../router.ts';
 import { BacklogForm, BacklogLink, BacklogPage, oldestOf, sizeOf } from '../backlog-parts.tsx';
 
 const refreshMs = 2_000;
@@ -74,7 +76,7 @@ export function StreamPage() {
               ['Subscribe to', `$stream/${stream.name}`],
             ]}
           />
-          {stream.state === 'active' && <Latest name={stream.name} />}
+          {stream.state === 'active' && <Latest name={stream.name} filter={stream.filter} />}
         </>
       )}
     </BacklogPage>
@@ -87,18 +89,54 @@ const messageColumns: readonly SimpleColumn<StoredMessage>[] = [
   { title: 'Payload', cell: message => <span class="mono">{shortPayload(bytesOf(message))}</span> },
 ];
 
-function Latest({ name }: { readonly name: string }) {
+/** The filters for a search. A single name, such as a device's, is tried in place of each `+` of the stream's filter. */
+function searchFilters(search: string, kept: string): string[] {
+  if (/[/+#]/.test(search)) return [search];
+  const levels = kept.split('/');
+  return [
+    search,
+    ...levels.flatMap((level, at) => (level === '+' ? levels.with(at, search).join('/') : [])),
+  ];
+}
+
+function Latest({ name, filter: kept }: Pick<Stream, 'name' | 'filter'>) {
+  const search = useSettled(place.value.query.get('search') ?? '');
   const list = useResource(
-    name,
-    async signal => ({
-      items: await streamsApi.messages(name, { order: 'newest' }, messagesShown, signal),
-    }),
-    refreshMs,
+    `${name} ${search}`,
+    async signal => {
+      const read = (filter?: string) =>
+        streamsApi.messages(name, { filter, order: 'newest' }, messagesShown, signal);
+      if (search === '') return { items: await read() };
+      const found = (await Promise.all(searchFilters(search, kept ?? '').map(read))).flat();
+      const distinct = new Map(found.map(one => [one.offset, one]));
+      return {
+        items: [...distinct.values()].sort((a, b) => b.offset - a.offset).slice(0, messagesShown),
+      };
+    },
+    // A search may read the whole stream, so it is not repeated.
+    search === '' ? refreshMs : 0,
   );
   return (
     <section>
       <h2>Latest messages</h2>
-      <Listed list={list} none="The stream has no messages yet.">
+      <search class="filters">
+        <SearchField
+          label={
+            kept?.includes('+')
+              ? 'Topic, topic filter, or a name in place of a +'
+              : 'Topic or topic filter'
+          }
+          placeholder={kept ?? ''}
+        />
+      </search>
+      <Listed
+        list={list}
+        none={
+          search === ''
+            ? 'The stream has no messages yet.'
+            : 'The stream has no message with such a topic.'
+        }
+      >
         {items => (
           <SimpleTable
             label="Latest messages"

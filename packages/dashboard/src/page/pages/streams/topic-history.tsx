@@ -152,7 +152,7 @@ function Chart({
   return (
     <Strip
       title={series.field ?? 'value'}
-      note={`${messages}, from ${reading(Math.min(...values))} to ${reading(Math.max(...values))}`}
+      note={`${messages}; lowest ${reading(Math.min(...values))}, highest ${reading(Math.max(...values))}`}
       isLast
       isFitted
       hasFractions

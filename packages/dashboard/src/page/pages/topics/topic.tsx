@@ -174,7 +174,8 @@ function latestValues(
       origin: originOf(message),
       properties: propertiesOf(message),
     })),
-    ...earlier,
+    // A retained message may be older than the tree's values, and its change would read backwards.
+    ...(fresh.some(({ message }) => message.retain) ? [] : earlier),
   ];
 }
 

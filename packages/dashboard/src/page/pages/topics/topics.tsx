@@ -53,6 +53,7 @@ export function Topics() {
     // A link or a bookmark may name a topic that no row shows yet.
     if (name !== null && !document.querySelector('.tree [aria-current]')) void tree.reveal(name);
   }, [name]);
+  useEffect(() => () => tree.conceal(), [tree]);
   useEffect(() => {
     if (isBusy) pulse.stop();
     else pulse.start();
@@ -295,12 +296,12 @@ function Level({ path, depth, level, tree, pulse }: LevelProps) {
   const prefix = `${path}/`;
   const isOpen = tree.isOpen(prefix);
   const shown = name || '(empty)';
-  const isParent = below > 0 || pulse.after(prefix).size > 0;
+  const isParent = isOpen || below > 0 || pulse.after(prefix).size > 0;
   const isTopic = message !== null || hasValue(pulse, path);
   const leaf = isOpen || isTopic ? undefined : onlyLeaf(path, level, pulse);
   return (
-    <tr>
-      <td style={{ '--depth': depth }}>
+    <tr style={{ '--depth': depth }}>
+      <td>
         {isParent && (
           <button
             type="button"

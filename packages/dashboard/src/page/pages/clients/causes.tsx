@@ -1,0 +1,96 @@
+/** A cause of refusals as one line, which opens to its clients. */
+import { type ApiQuery, causeCourse, causeText } from '@godwit/admin/internal';
+import { systemClock } from '@godwit/runtime';
+import { useState } from 'preact/hooks';
+import type { Cause } from '../../api/answers.ts';
+import { api } from '../../api/api.ts';
+import { call } from '../../api/request.ts';
+import { isOpen } from '../../format/comfort.ts';
+import { timeText } from '../../format/times.ts';
+import { counted, sentence } from '../../format/units.ts';
+import { useResource } from '../../live/resource.ts';
+import { Listed } from '../../parts/listed.tsx';
+import { FixLink, type Problem } from '../../parts/problems/problem-lines.tsx';
+import { linkTo } from '../../router.ts';
+import { Advice, Cure, commonFix, RefusalList } from './refusal-list.tsx';
+
+const refreshMs = 3_000;
+const firstRows = 10;
+const rowsMax = 1000;
+
+export function useCauses(query: ApiQuery<'get /causes'>) {
+  return useResource(
+    JSON.stringify(query),
+    signal => call('get /causes', { query, signal }),
+    refreshMs,
+  );
+}
+
+/**
+ * The open causes come first, and keep their order while their counts change.
+ * @param find the search that has selected the causes
+ */
+export function causeProblems(
+  causes: readonly Cause[],
+  reload: () => Promise<void>,
+  find?: string,
+): Problem[] {
+  const nowMs = systemClock.wallMs();
+  const { open = [], past = [] } = Object.groupBy(causes, one =>
+    isOpen(one, nowMs) ? 'open' : 'past',
+  );
+  return [...open.sort((a, b) => a.firstAtMs - b.firstAtMs), ...past].map(cause => {
+    const { id, latest, isSolved } = cause;
+    const fix = commonFix(cause);
+    const hasOneCure = isSolved || (cause.clients === 1 && cause.count === latest.count);
+    return {
+      key: id,
+      tone: isOpen(cause, nowMs) ? 'warning' : 'past',
+      title: causeText(cause),
+      when: causeCourse(cause, nowMs, timeText),
+      cure: hasOneCure ? <Cure row={latest} onAllowed={reload} /> : fix && <FixLink {...fix} />,
+      opener: 'Show the clients',
+      details: <Clients cause={cause} find={find} />,
+    };
+  });
+}
+
+function Clients({ cause, find }: { readonly cause: Cause; readonly find: string | undefined }) {
+  const { id: causeId, clients, count, isLowerBound, detail, latest } = cause;
+  const [limit, setLimit] = useState(firstRows);
+  // The latest clients of a large cause change every second, and could not be read.
+  const everyMs = clients > firstRows ? 0 : refreshMs;
+  const list = useResource(
+    `${limit} ${everyMs}`,
+    signal => api.refused({ causeId, find, limit }, signal),
+    everyMs,
+  );
+  return (
+    <>
+      <p>
+        It happened {isLowerBound && 'at least '}
+        {counted(count, 'time')}. {detail && sentence(detail)}
+      </p>
+      <Advice {...latest} />
+      {latest.cause === 'schema' && latest.kind === 'publish' && detail.startsWith('schema') && (
+        <p>
+          <a href={linkTo('/live', { filter: '$rejected/#' })}>Watch the refused payloads</a>
+        </p>
+      )}
+      <Listed list={list} none="The record no longer has its clients.">
+        {items => <RefusalList rows={items} within={cause} onAllowed={list.reload} />}
+      </Listed>
+      {list.data?.next && limit < rowsMax ? (
+        <p>
+          <button type="button" onClick={() => setLimit(10 * limit)}>
+            Show more clients
+          </button>
+        </p>
+      ) : (
+        (isLowerBound || list.data?.next) && (
+          <p class="quiet small">These are only the latest clients.</p>
+        )
+      )}
+    </>
+  );
+}
