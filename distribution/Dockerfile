@@ -18,9 +18,10 @@ FROM node:24-bookworm-slim AS mosquitto
 LABEL org.opencontainers.image.title="Godwit in Mosquitto's place" \
       org.opencontainers.image.description="MQTT 5.0 broker that runs a mosquitto.conf"
 # Debian has mosquitto_passwd only in the package of the broker, which is then removed by hand.
-# Health checks and scripts for the official image expect BusyBox's shell and commands, such as nc and pgrep.
+# Health checks and scripts for the official image expect BusyBox's shell and commands.
+# Debian's BusyBox lacks "nc -z" and pgrep.
 RUN apt-get update \
- && apt-get install --yes --no-install-recommends busybox ca-certificates mosquitto mosquitto-clients \
+ && apt-get install --yes --no-install-recommends busybox ca-certificates mosquitto mosquitto-clients netcat-openbsd procps \
  && groupmod --gid 1883 mosquitto && usermod --uid 1883 --home /var/empty mosquitto \
  && rm -rf /var/lib/apt/lists/* /usr/sbin/mosquitto /etc/mosquitto /var/lib/mosquitto /var/log/mosquitto /run/mosquitto \
  && for name in $(busybox --list); do command -v "$name" > /dev/null || ln -s /bin/busybox "/bin/$name"; done \

@@ -13,7 +13,15 @@ import { Host } from './host.ts';
 const checkout = join(import.meta.dirname, '../../..');
 
 /** The build has no mirror, so its base image already has the packages that the Dockerfile installs. */
-const imagePackages = ['openssl', 'busybox', 'ca-certificates', 'mosquitto', 'mosquitto-clients'];
+const imagePackages = [
+  'openssl',
+  'busybox',
+  'ca-certificates',
+  'mosquitto',
+  'mosquitto-clients',
+  'netcat-openbsd',
+  'procps',
+];
 
 const boot = `ip link set lo up
 for folder in /run /dev/shm /var/lib/cni /var/lib/containers; do

@@ -195,7 +195,7 @@ suite('the image', { skip: skipWithoutRoot() }, () => {
       chmod 600 ${data}/users; docker run -d --name moved ${options} ${mounts} godwit:mosquitto`);
     await host.until(publish);
     await rejects(host.run(anonymous), /not authorised/);
-    const check = `mosquitto_sub -u ada -P secret -t '$SYS/#' -C 1; nc -z localhost 1883; pidof mosquitto; grep Uid /proc/1/status`;
+    const check = `mosquitto_sub -u ada -P secret -t '$SYS/#' -C 1; nc -z localhost 1883; netstat -ltn | grep :1883; pidof mosquitto; pgrep -x mosquitto; grep Uid /proc/1/status`;
     match(await host.run('docker exec -i moved ash -e', check), /\n1\nUid:(\s+1883){4}/);
     const ctl = 'docker exec -i moved godwit ctl retained --user admin';
     match(await host.run(ctl, 'secret\n'), /kept/);
