@@ -1,13 +1,17 @@
 /**
- * Rewrites the tables of docs/internals/performance.md from saved results. A table follows a comment
- * such as `<!-- table: everyday others -->`, which names its results. It stays if one is missing.
+ * Rewrites the tables of the pages from saved results. A table follows a comment such as
+ * `<!-- table: everyday -->`, which names its results. It stays unless one run has measured them all.
  */
-import { existsSync, readFileSync, writeFileSync } from 'node:fs';
+import { execFileSync } from 'node:child_process';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { natsProgram } from '../../test/system/cluster/nats-program.ts';
 import { productOf } from '../support/broker-process.ts';
+import { brokers as allBrokers } from '../support/brokers.ts';
 import { shortNumber } from '../support/report.ts';
 import { resultsFolder } from '../support/results.ts';
-import { type Compared, cheapest } from './comparison.ts';
+import { type Compared, cheapest, type machine } from './comparison.ts';
+import { headlineRows } from './headlines.ts';
 import type { StudyOutcome } from './study.ts';
 
 interface Saved {
@@ -18,7 +22,11 @@ interface Saved {
   readonly rows?: string[][];
 }
 
-const page = new URL('../../docs/internals/performance.md', import.meta.url);
+type Conditions = ReturnType<typeof machine>;
+
+const pages = ['docs/internals/performance.md', 'bench/studies.md', 'README.md'].map(
+  path => new URL(`../../${path}`, import.meta.url),
+);
 const titles: Readonly<Record<string, string>> = {
   godwit: 'Godwit',
   mosquitto: 'Mosquitto',
@@ -86,6 +94,7 @@ function ratioRows({ scenarios = [] }: Saved): string[][] {
 
 function rowsOf(kind: string, results: readonly Saved[]): string[][] {
   const [{ outcomes, rows }] = results;
+  if (kind === 'headlines') return headlineRows(results.map(one => rowsOf('table', [one])));
   if (kind === 'ratios') return ratioRows(results[0]);
   if (kind === 'latency') return scenarioRows(results, true);
   return rows ?? (outcomes === undefined ? scenarioRows(results) : studyRows(outcomes));
@@ -98,16 +107,38 @@ function tableOf(kind: string, files: readonly string[]): string {
   );
   const rows = all.map(cells => cells.filter((_, at) => !/^baseline/i.test(all[0][at])));
   const lines = rows.map(cells => `| ${cells.join(' | ')} |\n`);
-  return lines.toSpliced(1, 0, `|---|${'--:|'.repeat(rows[0].length - 1)}\n`).join('');
+  const alignments = rows[0].map((name, at) => (at === 0 || name === '' ? '---' : '--:'));
+  return lines.toSpliced(1, 0, `|${alignments.join('|')}|\n`).join('');
 }
 
-export function rewriteTables(): void {
-  const markedTable = /(<!-- (table|ratios|latency): (.+) -->\n\n)(?:\|.*\n)*/g;
-  const rewritten = (old: string, mark: string, kind: string, names: string): string => {
-    const files = names.split(' ').map(name => join(resultsFolder, `${name}.json`));
-    if (!files.every(existsSync)) return old;
-    // A mark that has no table yet is directly followed by the next paragraph.
-    return mark + tableOf(kind, files) + (old === mark ? '\n' : '');
+/** The name and version of each peer that a table mentions. */
+function peersOf(table: string): string[] {
+  const versions = allBrokers
+    .filter(({ name }) => /^(mosquitto|flashmq|hivemq)$/.test(name) && table.includes(titles[name]))
+    .map(({ name, version }) => [titles[name], version()]);
+  if (/NATS|JetStream/.test(table))
+    versions.push(['NATS', execFileSync(natsProgram(), ['--version'], { encoding: 'utf8' })]);
+  return versions.map(([title, text]) => `${title} ${/\d[\d.]+/.exec(text)?.[0] ?? text}`);
+}
+
+function footnoteOf(table: string, { commit, processors, cpu, node }: Conditions): string {
+  const programs = new Intl.ListFormat('en-GB').format([`Node ${node}`, ...peersOf(table)]);
+  return `*Measured at commit ${commit} on ${processors} cores (${cpu}), with ${programs}.*\n`;
+}
+
+/** @param measured the names of the results that the present run has saved */
+export function rewriteTables(measured: readonly string[], conditions: Conditions): void {
+  const markedTable =
+    /(<!-- (table|ratios|latency|headlines): (.+) -->\n\n)(?:\|.*\n)+(?:\n\*Measured .*\n)?/g;
+  const rewritten = (old: string, mark: string, kind: string, list: string): string => {
+    const names = list.split(' ');
+    if (!names.every(name => measured.includes(name))) return old;
+    const table = tableOf(
+      kind,
+      names.map(name => join(resultsFolder, `${name}.json`)),
+    );
+    return `${mark}${table}\n${footnoteOf(table, conditions)}`;
   };
-  writeFileSync(page, readFileSync(page, 'utf8').replace(markedTable, rewritten));
+  for (const page of pages)
+    writeFileSync(page, readFileSync(page, 'utf8').replace(markedTable, rewritten));
 }

@@ -1,19 +1,19 @@
 /**
- * Measures docs/internals/performance.md on the installed command, in about 45 minutes. The page
- * is updated after each step, so an aborted run keeps its finished tables.
+ * Measures docs/internals/performance.md and the README's table on the installed command, in about
+ * ten minutes. The steps of bench/studies.md run only if they are named. The peers come from the PATH.
+ * The pages are updated after each step, so an aborted run keeps its finished tables.
  *
  *     npm run bench -- performance-page [STEP…] [--baseline FOLDER] [--quick]
  *
  * `--baseline` adds another version to the output, but not to the page. `--quick` only tries whether
  * the steps work, and leaves the page alone.
  */
-import { spawn } from 'node:child_process';
+import { spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
-import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { installedCommand } from '../support/installed.ts';
-import { resultsFolder } from '../support/results.ts';
+import { machine } from './comparison.ts';
 import { rewriteTables } from './page-tables.ts';
 
 const { values, positionals } = parseArgs({
@@ -22,7 +22,7 @@ const { values, positionals } = parseArgs({
 });
 const baseline = values.baseline === undefined ? [] : ['--baseline', values.baseline];
 const quick = values.quick ? ['--quick'] : [];
-const peers = 'mosquitto,flashmq';
+const peers = spawnSync('flashmq', ['--version']).error ? 'mosquitto' : 'mosquitto,flashmq';
 
 /** The arguments for the suite. */
 function suite(
@@ -42,28 +42,38 @@ function suite(
   ];
 }
 
-/** The arguments of each step, by the name of its result. The most important steps come first. */
-const steps: Readonly<Record<string, readonly string[]>> = {
+/** The arguments of each step, by the name of its result. */
+type Steps = Readonly<Record<string, readonly string[]>>;
+
+const pageSteps: Steps = {
   'connected-fleet': ['connected-fleet', 'mix', ...quick, ...baseline],
   'fleet-habits': ['connected-fleet', 'habits', ...quick, ...baseline],
+  'installed-house': ['installed-house', ...quick, ...baseline],
+  everyday: [...suite('paced-1k pairs-unbatched pairs qos1-durable', peers, 5), ...baseline],
+  'durable-publisher': ['durable-publisher', ...quick, ...baseline],
+};
+
+const steps: Steps = {
+  ...pageSteps,
+  idle: suite('idle tls-idle', 'mosquitto/tuned', 1),
   'waking-fleet': ['waking-fleet', ...quick, ...baseline],
   'sleeping-fleet': ['sleeping-fleet', 'mosquitto', values.quick ? '1000' : '100000'],
-  'installed-house': ['installed-house', ...quick, ...baseline],
   features: [...suite('v5-1k v5-20k v5-bulk', `all-on,${peers}`, 5), ...baseline],
   house: [...suite('house house-kilobyte', 'all-on,mosquitto/tuned', 5, 2), ...baseline],
-  'durable-publisher': ['durable-publisher', ...quick, ...baseline],
-  everyday: [...suite('kilobyte pairs-unbatched qos1-durable pairs qos1', peers, 5), ...baseline],
   fleet: [
     ...suite('million-topics million-long-topics pictures quiet-pairs quiet-group', peers, 3, 2, 1),
     ...baseline,
   ],
   'small-machine': ['small-machine', ...quick],
   others: [
-    ...suite('shared visit tls-pairs-unbatched fan-out ws-pairs tls-connect ws-connect', peers, 3),
+    ...suite(
+      'kilobyte qos1 shared visit tls-pairs-unbatched fan-out ws-pairs tls-connect ws-connect',
+      peers,
+      3,
+    ),
     ...baseline,
   ],
   queues: suite('queues', 'mosquitto/tuned', 1),
-  idle: suite('idle tls-idle', 'mosquitto/tuned', 1),
   'tls-storm': suite('tls-storm', 'mosquitto/tuned', 3, 2),
   subscriptions: suite('subscriptions', 'mosquitto/tuned', 1),
   streams: ['streams', '--gigabytes', '0', '--messages', values.quick ? '10000' : '200000'],
@@ -76,8 +86,10 @@ if (unknown !== undefined) {
 }
 const env = { ...process.env, GODWIT_BENCH_COMMAND: await installedCommand() };
 const run = [...process.execArgv, join(import.meta.dirname, '../run.ts')];
-const names = positionals.length > 0 ? positionals : Object.keys(steps);
-for (const name of names) rmSync(join(resultsFolder, `${name}.json`), { force: true });
+const names = positionals.length > 0 ? positionals : Object.keys(pageSteps);
+// Read the commit now, because the first rewritten page makes the checkout dirty.
+const conditions = machine();
+const measured: string[] = [];
 for (const name of names) {
   const args = steps[name].includes('--against') ? [...steps[name], '--save', name] : steps[name];
   const sinceMs = performance.now();
@@ -89,6 +101,7 @@ for (const name of names) {
   const seconds = Math.round((performance.now() - sinceMs) / 1000);
   console.log(`\nstep ${name} ${status === 0 ? 'took' : 'FAILED after'} ${seconds} s\n`);
   if (status !== 0) process.exitCode = 1;
-  if (status !== 0 || values.quick) rmSync(join(resultsFolder, `${name}.json`), { force: true });
-  else rewriteTables();
+  if (status !== 0 || values.quick) continue;
+  measured.push(name);
+  rewriteTables(measured, conditions);
 }

@@ -8,8 +8,7 @@ const patterns = [
   // The decision records are for contributors, who have the repository.
   'docs/!(adr)/*.md',
   'CHANGELOG.md',
-  'bench/README.md',
-  'bench/fleets.md',
+  'bench/*.md',
   'packages/{client,conformance,storage,transport}/README.md',
   'distribution/monitoring/*',
   'distribution/godwit.{service,socket}',
