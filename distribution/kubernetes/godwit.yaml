@@ -9,7 +9,7 @@ metadata:
     app.kubernetes.io/version: 0.6.0
     app.kubernetes.io/managed-by: kubectl
   annotations:
-    godwit/defaults: "0.6"
+    godwit/defaults: "0.7"
 data:
   godwit.toml: |
     [[listeners]]
@@ -93,7 +93,7 @@ spec:
             - /var/lib/godwit/data
           env:
             - name: GODWIT_DEFAULTS
-              value: "0.6"
+              value: "0.7"
             - name: GODWIT_HEARTBEAT_FILE
               value: /dev/shm/godwit-heartbeat
             - name: GODWIT_START_CLOSED

@@ -21,19 +21,27 @@ function read(text: string, environment = {}): ReturnType<typeof readSources> {
   );
 }
 
-/** The values that the key changes. They must be those that a configuration without it lists. */
-async function changesIn(text: string, environment = {}): Promise<Record<string, unknown>> {
+/** The values that the key changes. A configuration without it must list those of the newest set. */
+async function changesIn(
+  text: string,
+  environment = {},
+  version = '0.7',
+): Promise<Record<string, unknown>> {
   const before = await read(text, environment);
-  const after = await read(`defaults = "0.6"\n${text}`, environment);
+  const after = await read(`defaults = "${version}"\n${text}`, environment);
   const changes = configDiff(before.config, { ...after.config, defaults: undefined });
   const values = Object.fromEntries(changes.map(({ path, after }) => [path, after]));
-  deepEqual(Object.fromEntries(before.recommended!.map(({ key, value }) => [key, value])), values);
+  if (version === '0.7')
+    deepEqual(
+      Object.fromEntries(before.recommended!.map(({ key, value }) => [key, value])),
+      values,
+    );
   equal(after.recommended, undefined);
   return values;
 }
 
 test('the set 0.6 is released, and never changes', async () => {
-  deepEqual(await changesIn(full), {
+  deepEqual(await changesIn(full, {}, '0.6'), {
     'auth.unavailablePolicy': 'close',
     'auth.storedRights': true,
     'authenticators.1.recheck': true,

@@ -9,8 +9,8 @@ import { hasAutomaticRechecks, hasRechecks } from '../sections/authenticator-key
 /** The values of `defaults`, oldest first. Each set includes the sets before it. */
 export const defaultsVersions = ['0.6', '0.7'] as const;
 
-/** The newest released value of `defaults`, which a new installation gets. */
-export const newestDefaults = '0.6';
+/** The newest value of `defaults`, which a new installation gets. */
+export const newestDefaults = '0.7';
 
 type Table = Readonly<Record<string, unknown>>;
 

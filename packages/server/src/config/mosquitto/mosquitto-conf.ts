@@ -5,7 +5,6 @@
 import { dirname } from 'node:path';
 import type { FlowsSettings } from '@godwit/flows';
 import { stringify } from 'smol-toml';
-import { newestDefaults } from '../defaults/recommended-defaults.ts';
 import { doubtsAbout } from '../files/security-files.ts';
 import { accessTables } from './access-tables.ts';
 import { type ConfSection, type Setting, SettingError } from './conf-section.ts';
@@ -124,8 +123,8 @@ export function convertConf(parsed: ParsedConf, options: ConversionOptions): Con
   // The records of presence have user names and addresses, which Mosquitto shows to no client.
   const isGuarded = checked.every(one => one.allowAnonymous === 'never' || one.aclFile);
   const tables = {
-    // An upgrade must not change a broker that runs the file as it is.
-    defaults: isLive ? '0.6' : newestDefaults,
+    // Newer defaults treat shared subscriptions and Response Topics differently from Mosquitto.
+    defaults: '0.6',
     ...accessTables(checked, { keepsData, isLive }),
     ...((keepsData || flowTables.flows || dynsecFile) && { storage: { dataDir } }),
     ...(isGuarded && !isLive && !hasNoRetain && { presence: {} }),
