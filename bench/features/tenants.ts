@@ -13,8 +13,8 @@ import type { TenantLoad } from '../support/tenants-load.ts';
 
 const root = join(import.meta.dirname, '../..');
 /** The compiler's luck differs from process to process, so each side gets several. */
-const processes = 5;
-const rounds = 12;
+const processes = 3;
+const rounds = 11;
 const warmUpRounds = 4;
 
 async function compare(title: string, ...loads: [TenantLoad, TenantLoad]): Promise<void> {

@@ -15,7 +15,7 @@ export interface TenantLoad {
 }
 
 const devices = 10_000;
-const passes = 3;
+const passes = 2;
 const { root, tenants, retain }: TenantLoad = JSON.parse(process.argv[2]);
 const { Broker }: typeof import('@godwit/broker') = await import(
   pathToFileURL(join(root, 'packages/broker/src/index.ts')).href

@@ -1,7 +1,7 @@
 /** An operator's view of the tenants of one home. A broker without mount points runs none of it. */
 import { finalTopic } from '../publishing/delayed-messages.ts';
 import type { LocalPublisher } from '../publishing/local-publisher.ts';
-import { filledMountPoint, hasVariables, withWildcards } from '../routing/mount-point.ts';
+import { withWildcards } from '../routing/mount-point.ts';
 import type { ClientLimits, ClientLimitTable } from '../settings/client-limits.ts';
 import { type ReportingHome, TenantReports } from '../tenants/tenant-reports.ts';
 import { summedUsage, type TenantUsage } from '../tenants/tenant-usage.ts';
@@ -87,9 +87,7 @@ export class TenantControl {
 
   /** Whether a user with these attributes gets this mount point because of them. */
   isMember(mountPoint: string, attributes: Readonly<Record<string, string>> = {}): boolean {
-    return this.#context.tenants.patterns.some(
-      one => hasVariables(one) && filledMountPoint(one, name => attributes[name]) === mountPoint,
-    );
+    return this.#context.tenants.isMember(mountPoint, name => attributes[name]);
   }
 
   /** @throws RangeError unless a listener can give its clients exactly this mount point */

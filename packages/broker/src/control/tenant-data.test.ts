@@ -120,3 +120,17 @@ test('a topic belongs to its longest mount point, and a user only to one with a 
   for (const wrong of ['', 'a', 't/a', 't/+/', 't/a/x/', 'other/', 'bare'])
     throws(() => first.tenants.dataOf(wrong), /not the mount point of a tenant.*t\/NAME\//);
 });
+
+test('a client without a mount point belongs to the tenant of its verified attributes', async () => {
+  const attributesOf = ({ clientId }: { clientId: string }) => {
+    const [value, source] = clientId.split(' ') as [string, 'identity' | 'client'];
+    return [{ path: 'tenant', value, source }];
+  };
+  const world = await TenantWorld.start(
+    1,
+    {},
+    { broker: { presence: {}, hooks: { attributesOf } } },
+  );
+  for (const id of ['a identity', 'a client', 'ab identity']) await world.lasting(id);
+  deepEqual(await count(world, 'a'), { ...nothing, sessions: 1, presenceRecords: 1 });
+});

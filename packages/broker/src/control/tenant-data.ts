@@ -78,8 +78,9 @@ export class TenantData {
     await this.#each(sessions.values(), session => {
       const { clientId, will } = session;
       if (homes?.serves(clientId) === false) return;
-      if (this.#ownsWill(will)) will!.discard();
-      if (!this.#owns(session)) return;
+      const isOwn = this.#owns(session);
+      if (isOwn || this.#ownsWill(will)) will?.discard();
+      if (!isOwn) return;
       this.#clients.endSession(clientId);
       presence?.forgetClient(clientId);
     });
@@ -99,8 +100,15 @@ export class TenantData {
     if (tenant !== undefined) tenants.forget(tenant);
   }
 
-  #owns({ tenant }: Session): boolean {
-    return tenant?.mountPoint === this.#mountPoint;
+  #owns(session: Session): boolean {
+    const attributes = session.context.attributes.of(session);
+    return this.#ownsClient(session.tenant?.mountPoint, name => attributes?.vouched(name));
+  }
+
+  /** Versions up to 0.6.0 stored no mount point, so a client without one goes by its attributes. */
+  #ownsClient(mountPoint: string | undefined, attribute: (name: string) => unknown): boolean {
+    if (mountPoint !== undefined) return mountPoint === this.#mountPoint;
+    return this.#context.tenants.isMember(this.#mountPoint, attribute);
   }
 
   #ownsTopic(topic: string): boolean {
@@ -115,14 +123,15 @@ export class TenantData {
     return this.#context.durability?.heldWills.all.filter(will => this.#ownsWill(will)) ?? [];
   }
 
-  /** The identifiers of this home's clients whose presence records name the mount point. */
+  /** The identifiers of this home's clients that have a presence record, and belong to the tenant. */
   async #presentClients(): Promise<string[]> {
     const found: string[] = [];
     if (this.#context.presence === null) return found;
     const isWhole = await walkRecords(
       this.#context,
       (_, record) => {
-        if (record?.mountpoint === this.#mountPoint) found.push(record.clientid);
+        if (record && this.#ownsClient(record.mountpoint, name => record.client_attrs?.[name]))
+          found.push(record.clientid);
       },
       { timeoutMs: silenceMs },
     );

@@ -1,6 +1,6 @@
 /** The tenants of one home by mount point. It also finds the tenant to which a topic belongs. */
 import type { DatelessClock } from '@godwit/runtime';
-import { withWildcards } from '../routing/mount-point.ts';
+import { filledMountPoint, hasVariables, withWildcards } from '../routing/mount-point.ts';
 import type { ClientLimitTable } from '../settings/client-limits.ts';
 import type { Limits } from '../settings/limits.ts';
 import { Tenant } from './tenant.ts';
@@ -52,6 +52,13 @@ export class TenantTable {
       if (pattern.test(topic)) length = Math.max(length, pattern.lastIndex);
     }
     return topic.slice(0, length);
+  }
+
+  /** Whether a client with these attributes gets this mount point because of them. */
+  isMember(mountPoint: string, attribute: (name: string) => unknown): boolean {
+    return this.patterns.some(
+      one => hasVariables(one) && filledMountPoint(one, attribute) === mountPoint,
+    );
   }
 
   get(mountPoint: string): Tenant | undefined {

@@ -105,6 +105,8 @@ test('tenants are summed over the homes, and removed only when all homes answer'
     presenceRecords: 1,
   });
   deepEqual(await names(''), ['t/ab/']);
+  const [newest] = (await homes.get('/audit')).items;
+  partialDeepStrictEqual(newest.details, { mountPoint: 't/a/', users: 0 });
 });
 
 test('settings of tenants that could have no effect are refused', async t => {

@@ -44,7 +44,6 @@ export async function removeTenant(
     return { users, counts: { users: users.length, ...sum } };
   };
   if (dryRun) skipAudit();
-  note({ mountPoint });
   const { users, counts } = await count();
   if (!dryRun) {
     note(counts);
