@@ -173,11 +173,11 @@ export class Retained {
     const nodes = this.#nodes;
     const node = found === root ? nodes.reach(bytes, topicStart, topicEnd) : found;
     const before = nodes.held(node);
+    if (this.#tenantOf !== null) this.#replaceForTenant(node, message);
     if (before !== 0) this.#discount(node);
     this.#metrics.retainedMessages += 1;
     this.#metrics.retainedBytes += size;
     this.accounts.add(message.account, 1, size);
-    if (this.#tenantOf !== null) this.#countForTenant(message, 1);
     if (size < largeBytes) {
       this.#records.write(node, message, atSeconds);
       if (before === large) this.#large.delete(node);
@@ -297,6 +297,19 @@ export class Retained {
     return hasRoom ? undefined : tenant;
   }
 
+  /** Counts `message` in place of the node's message, if the node has one. */
+  #replaceForTenant(node: number, message: Message): void {
+    const oldSize = this.#sizeAt(node);
+    // A delayed message has its tenant in its payload, so the two messages may differ in that.
+    if (oldSize === 0 || message.topic.startsWith('$')) {
+      this.#countForTenant(this.#messageAt(node, this.#single), -1);
+      this.#countForTenant(message, 1);
+    } else if (message.size !== oldSize) {
+      const tenant = this.#tenantOf!(message.topic);
+      if (tenant) tenant.retainedBytes += message.size - oldSize;
+    }
+  }
+
   #countForTenant(message: Message | undefined, change: 1 | -1): void {
     const tenant = message && this.#tenantOf!(message.topic, message);
     if (!tenant) return;
@@ -351,7 +364,7 @@ export class Retained {
     return held === small ? this.#records.size(node) : this.#large.get(node)!.size;
   }
 
-  /** Subtracts a node's message from the metrics, its accounts and the memory budget. */
+  /** Subtracts a node's message from the metrics, its account and the memory budget. */
   #discount(node: number): void {
     const size = this.#sizeAt(node);
     const isSmall = this.#nodes.held(node) === small;
@@ -359,7 +372,6 @@ export class Retained {
     this.#metrics.retainedMessages -= 1;
     this.#metrics.retainedBytes -= size;
     this.accounts.add(account, -1, -size);
-    if (this.#tenantOf !== null) this.#countForTenant(this.#messageAt(node, this.#single), -1);
     if (!isSmall) this.#memory.countPayload(this.#large.get(node)!.payloadSize, -1);
   }
 
@@ -367,6 +379,7 @@ export class Retained {
     const held = this.#nodes.held(node);
     if (held === 0) return;
     this.accounts.borrow(-1, -this.#sizeAt(node));
+    if (this.#tenantOf !== null) this.#countForTenant(this.#messageAt(node, this.#single), -1);
     this.#discount(node);
     if (held === large) this.#large.delete(node);
     else this.#nodes.table.strip(node);
