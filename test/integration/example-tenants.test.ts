@@ -73,6 +73,8 @@ class Product extends Site {
     for (const node of 'abc') {
       const own = [
         ...['name=test', `node=${node}`, 'trustServers=true', 'homes=3'],
+        // A busy test machine must not count as a sick one.
+        'setAside=false',
         ...[0, 1, 2].map(at => `servers.${at}=nats://127.0.0.1:${at + 1}`),
         `link=127.0.0.1:${await freePort()}`,
       ].map(setting => `cluster.${setting}`);

@@ -15,7 +15,7 @@ export interface RemovalQuery {
 }
 
 type Step = 'count' | 'endPublishers' | 'removeMessages';
-/** Runs {@link takeStep} on every home, once that home has the first home's users. */
+/** Runs {@link takeStep} on every home. @returns the result of each */
 type OnAllHomes = (step: Step) => Promise<unknown[]>;
 
 /** Users that are read before other work gets a turn. */
