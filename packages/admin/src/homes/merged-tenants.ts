@@ -27,8 +27,7 @@ export function tenantRemoval(request: HomeRequest<RemovalQuery>): Promise<objec
       throw new Problem(503, 'data is moving between the homes; repeat the removal afterwards');
   };
   return removeTenant(request.input, system, async step => {
-    // A home that still knew the removed users would let their clients come back.
-    if (step === 'endPublishers') await request.replicate();
+    await request.replicate();
     checkHomes();
     const all = await request.all({ step }, 'tenantStep');
     checkHomes();
