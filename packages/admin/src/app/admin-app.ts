@@ -46,7 +46,12 @@ function adminApp(parts: Parts): AdminApp {
     const text = metricsText(await view.scrape());
     return call.body(text, 200, { 'content-type': exposed });
   });
-  app.get(`${apiPrefix}/openapi.json`, call => call.json(openApi(system.version)));
+  // Anybody may ask for the document, and building it blocks the event loop.
+  let document: object | undefined;
+  app.get(`${apiPrefix}/openapi.json`, call => {
+    document ??= openApi(system.version);
+    return call.json(document);
+  });
   app.get(`${apiPrefix}/events`, async call => {
     access.admit(call.env.incoming, 'read');
     return stream(call, await view.events(null));
