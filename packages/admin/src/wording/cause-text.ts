@@ -58,7 +58,7 @@ export function eventText({ kind, mistake, detail }: RefusalEntry, isPlural = fa
 }
 
 /** As `at least 1,200 clients`. */
-export function clientsText({ clients, isLowerBound }: Spread): string {
+function clientsText({ clients, isLowerBound }: Spread): string {
   return `${isLowerBound ? 'at least ' : ''}${clients.toLocaleString('en')} ${clients === 1 ? 'client' : 'clients'}`;
 }
 

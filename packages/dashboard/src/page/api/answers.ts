@@ -13,7 +13,6 @@ export type AuditEntry = ApiItem<'get /audit'>;
 export type Ban = ApiItem<'get /bans'>;
 export type Cause = ApiItem<'get /causes'>;
 export type ConfigValue = ApiItem<'get /config/values'>;
-export type Group = ApiItem<'get /groups'>;
 export type Limit = ApiItem<'get /limits'>;
 export type Member = ApiItem<'get /groups/members'>;
 export type RecordedAlarm = ApiItem<'get /alarms/history'>;

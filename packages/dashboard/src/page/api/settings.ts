@@ -4,7 +4,6 @@ import type {
   RuleImpact as Impact,
   ChangeAnswer as Outcome,
   RuleSetSummary,
-  SettingStore,
   StoredAnswer as Stored,
 } from '@godwit/admin';
 import type { ApiQuery } from '@godwit/admin/internal';
@@ -13,9 +12,6 @@ import { ApiError, call } from './request.ts';
 export type { Document, Impact, Outcome, RuleSetSummary, Stored };
 
 export type SettingKind = 'rule-sets' | 'flows' | 'streams' | 'queues' | 'schemas';
-
-/** The users whom stored rules bind: all clients, only the stored users, or nobody. */
-export type RulesApplyTo = SettingStore['rulesApplyTo'];
 
 export type AffectedClient = Impact['clients'][number];
 

@@ -67,7 +67,7 @@ const strips: readonly {
 /** The charts after this many are shown on demand. */
 const mainStrips = 2;
 
-const seconds = { live: 300, hour: 3_600, day: 86_400, week: 604_800 };
+const seconds = { live: 300, hour: 3_600 };
 const spans = [
   ['live', '5 min'],
   ['hour', 'Hour'],
@@ -126,7 +126,8 @@ export function Charts({ uptimeSeconds }: { readonly uptimeSeconds: number | und
           {...source}
           marks={long.marks}
           isLast
-          span={seconds[span]}
+          // The history of a young broker fills the width too.
+          span={span === 'live' ? seconds.live : Number.POSITIVE_INFINITY}
         />
       ))}
     </section>

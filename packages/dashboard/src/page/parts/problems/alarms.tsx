@@ -90,7 +90,7 @@ function alarmProblem(alarm: Alarm): Problem {
   const [cure, ...others] = action ? [action, ...links] : links;
   return {
     // The counts in a message change while its alarm lasts.
-    key: `${name} ${code} ${home} ${alarmTitle(alarm).replace(/(?<=^|[ (])\d[\d,.]*(?=[ %)]|$)/g, '')}`,
+    key: `${name} ${code} ${home ?? alarm.facts?.home} ${alarmTitle(alarm).replace(/(?<=^|[ (])\d[\d,.]*(?=[ %)]|$)/g, '')}`,
     tone: severity,
     title: alarmTitle(alarm),
     when: since && `since ${timeText(Date.parse(since))}`,
