@@ -82,3 +82,18 @@ test('a cause goes on only while it repeats', () => {
   equal(course(600_000, 700_000), 'since 0, goes on');
   equal(course(600_000, 730_000), 'since 0, last seen 600');
 });
+
+test('sessions of other users are one cause, whoever owns them', async t => {
+  const { broker, call } = await adminBench(t);
+  for (const clientId of ['ann', 'ben']) {
+    broker.refusals.note(
+      { clientId },
+      { detail: `it belongs to ${clientId}`, facts: { sessionOwner: clientId } },
+    );
+    broker.refusals.add('connect', 'client_id', { clientId });
+  }
+  const { items } = await json(await call('/api/v1/causes'));
+  deepEqual(items.map(causeText), [
+    '2 clients could not connect: the session belongs to another user',
+  ]);
+});

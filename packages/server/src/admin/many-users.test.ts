@@ -46,6 +46,7 @@ test('users are found by attribute and group, and changed together on all homes'
     { matched: 2, changed: 2, disconnected: 1 },
   ]);
   deepEqual(await change({ addGroups: ['a'] }), [200, { matched: 2, changed: 1 }]);
+  deepEqual(await change({ where: { group: 'a' } }), [200, { matched: 2, changed: 0 }]);
   for (const [body, status] of [
     [{ where: {} }, 400],
     [{ where: { search: '' } }, 400],
