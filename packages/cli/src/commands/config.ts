@@ -94,9 +94,10 @@ function load(file: string | undefined, { set }: Values): Promise<Config> {
 async function check([file]: readonly (string | undefined)[], values: Values): Promise<void> {
   const user = values.user === undefined ? serviceUserOf(file!) : namedUser(values.user);
   const sources = { file: file!, set: values.set, environment: process.env };
-  const { config, recommended = [], notes = [] } = await loadAsUser(user, sources);
+  const { config, recommended = [], notes = [], bridgeFaults } = await loadAsUser(user, sources);
   for (const warning of [...notes, ...accessWarnings(config)])
     process.stderr.write(`warning: ${warning}\n`);
+  if (bridgeFaults?.size) throw new Error(`${file} can be loaded, but a bridge would be left out`);
   for (const flow of config.flows ?? []) {
     const { flowWarnings } = await import('@godwit/flows');
     for (const warning of flowWarnings(flow)) process.stderr.write(`warning: ${warning}\n`);

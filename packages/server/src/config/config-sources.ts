@@ -36,6 +36,8 @@ export interface LoadedConfig {
   readonly notes?: readonly string[] | undefined;
   /** Present if the file is a `mosquitto.conf`. */
   readonly mosquitto?: MosquittoData;
+  /** Why each unusable bridge of a `mosquitto.conf` is left out, by the name of its connection. */
+  readonly bridgeFaults?: ReadonlyMap<string, string>;
   /** Reads the same sources once more. @throws ConfigError */
   again(): Promise<LoadedConfig>;
 }

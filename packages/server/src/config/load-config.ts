@@ -30,7 +30,22 @@ export async function readConfigFrom(
   const { environment } = sources;
   const given = await read(sources, lines);
   const loaded = applyControlCharacters(applyStartClosed(given, environment), environment);
-  return { ...given, ...loaded, file: sources.file, again: () => readConfig(sources) };
+  return { ...given, ...loaded, file: sources.file, again: () => readAgain(sources, given) };
+}
+
+/** A typo must not remove a running bridge, because nothing would keep its messages meanwhile. */
+async function readAgain(
+  sources: ConfigSources,
+  before: Pick<LoadedConfig, 'bridgeFaults'>,
+): Promise<LoadedConfig> {
+  const loaded = await readConfig(sources);
+  const added = [...(loaded.bridgeFaults ?? [])].filter(
+    ([name]) => !before.bridgeFaults?.has(name),
+  );
+  if (added.length === 0) return loaded;
+  throw new ConfigError(
+    added.map(([name, fault]) => ({ place: sources.file!, message: `bridge ${name}: ${fault}` })),
+  );
 }
 
 async function read(

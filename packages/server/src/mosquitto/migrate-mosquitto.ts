@@ -51,9 +51,12 @@ export interface MigrationReport {
 export async function migrateMosquitto(options: MigrateOptions): Promise<MigrationReport> {
   const { db: file, dataDir, replace } = options;
   const db = file === undefined ? null : parse(file, await readFile(file));
-  for (const clientId of options.bridgeIds ?? []) db?.clients.delete(clientId);
+  const { bridgeIds = [] } = options;
+  for (const clientId of bridgeIds) db?.clients.delete(clientId);
+  // Flows replace a bridge's subscriptions, so the report names only its waiting messages as left.
+  const subscriptions = db?.subscriptions.filter(one => !bridgeIds.includes(one.clientId)) ?? [];
   const found = db
-    ? mosquittoRecords(db, systemClock.wallMs())
+    ? mosquittoRecords({ ...db, subscriptions }, systemClock.wallMs())
     : { records: [], left: [], unpublished: [] };
   const access =
     options.dynsec === undefined

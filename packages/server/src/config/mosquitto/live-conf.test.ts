@@ -74,6 +74,15 @@ suite('a mosquitto.conf as the configuration', () => {
     await rejects(read('plugin /foreign.so'), /listener 1883 stays closed/);
   });
 
+  test('a reload refuses a new fault in a bridge, but not one that the start has reported', async () => {
+    const running = await read(`${bridge}topic a out`);
+    const broken = await read(`${bridge}topic a otu`);
+    await rejects(running.again(), /bridge b: .*line 3/);
+    equal(broken.notes!.length, 1);
+    await read(`\n${bridge}topic a otu`);
+    match((await broken.again()).notes!.join(), /^bridge b is left out.*line 4/);
+  });
+
   test("a flow keeps its name when other lines come, and the bridge's local session is known", async () => {
     const one = await read(`${bridge}topic a\nclientid gw\nusername u\npassword p`);
     const [added, kept] = (await read(`${bridge}topic new\ntopic a`)).config.flows!;

@@ -21,6 +21,7 @@ interface LiveConf {
   readonly toml: string;
   readonly notes: readonly string[];
   readonly mosquitto: MosquittoData;
+  readonly bridgeFaults: ReadonlyMap<string, string>;
 }
 
 /**
@@ -76,6 +77,7 @@ export async function liveConf(
       bridgeIds: parsed.bridges.map(localClientIdOf),
       isTemporary: !keepsData,
     },
+    bridgeFaults: converted.bridgeFaults,
   };
 }
 

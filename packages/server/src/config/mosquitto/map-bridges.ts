@@ -26,6 +26,8 @@ export interface MappedBridges {
   readonly secrets: readonly SecretFile[];
   /** Sentences about bridges that are left out or behave differently. */
   readonly notes: readonly string[];
+  /** Why each unusable bridge is left out, by the name of its connection. */
+  readonly faults: ReadonlyMap<string, string>;
 }
 
 interface Bridge {
@@ -53,6 +55,7 @@ export function mapBridges(
   const flows: FlowSettings[] = [];
   const secrets: SecretFile[] = [];
   const notes: string[] = [];
+  const faults = new Map<string, string>();
   for (const section of sections) {
     const [label] = section.settings[0].value.split(/\s/);
     const name = freeName(label, ['local', ...Object.keys(remotes)]);
@@ -76,11 +79,14 @@ export function mapBridges(
       );
     } catch (error) {
       if (!(error instanceof SettingError)) throw error;
-      section.migrated.clear();
+      // A converted file keeps the bridge's lines as comments. A running broker names only the fault.
+      if (folder !== null) section.migrated.clear();
+      else for (const setting of section.settings) section.migrated.add(setting);
+      faults.set(label, error.message);
       notes.push(`bridge ${label} is left out: ${error.message}`);
     }
   }
-  return { tables: flows.length === 0 ? {} : { remotes, flows }, secrets, notes };
+  return { tables: flows.length === 0 ? {} : { remotes, flows }, secrets, notes, faults };
 }
 
 function freeName(label: string, taken: readonly string[]): string {

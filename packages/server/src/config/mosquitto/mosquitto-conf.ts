@@ -51,6 +51,7 @@ export interface Conversion extends Required<Omit<MappedConf, 'toml' | 'dynsecFi
   readonly dynsecFile: string | undefined;
   readonly tables: FlowsSettings & { readonly storage?: object };
   readonly hasListener: boolean;
+  readonly bridgeFaults: ReadonlyMap<string, string>;
   /** The sentences of `accessNotes` about listeners whose clients may do less than before. */
   readonly bound: readonly string[];
 }
@@ -88,7 +89,13 @@ export function mapMosquittoConf(
   const persistence = parsed.global.find('persistence', 'retained_persistence');
   const isOff = /^(false|0)/.test(persistence?.value ?? '');
   const options = { dataDir, keepsData: !(isOff && mayForget), files, secretsFolder };
-  const { tables, bound, hasListener: _, ...mapped } = convertConf(parsed, options);
+  const {
+    tables,
+    bound,
+    hasListener: _,
+    bridgeFaults: _faults,
+    ...mapped
+  } = convertConf(parsed, options);
   const unmapped = [
     ...mapped.unmapped,
     ...(isOff && tables.storage ? [shownLine(persistence!)] : []),
@@ -116,6 +123,7 @@ export function convertConf(parsed: ParsedConf, options: ConversionOptions): Con
   const {
     tables: flowTables,
     notes: bridgeNotes,
+    faults: bridgeFaults,
     secrets,
   } = mapBridges(bridges, secretsFolder, queueQos0);
   const { checked, doubts } = withCheckedFiles(withFiles([...open.values()], files));
@@ -148,6 +156,7 @@ export function convertConf(parsed: ParsedConf, options: ConversionOptions): Con
     unmapped,
     closed,
     bridgeNotes,
+    bridgeFaults,
     secrets,
     dynsecFile,
     accessNotes: [...bound, ...doubts],
