@@ -1,5 +1,6 @@
 /**
  * Prints a token for a person's page, as your application would after a login.
+ * USER must be unique across all tenants, because it decides about the client identifier.
  *
  *     npm run node examples/tenants/token.ts USER TENANT [FILE_WITH_THE_SECRET]
  */

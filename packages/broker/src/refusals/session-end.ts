@@ -4,7 +4,8 @@ export const sessionEnds = {
   disconnect: 'its session ended with its connection',
   stop: 'its session ended with the stop of the broker, while it was connected but behind with its messages',
   expiry: 'its session ended because it stayed away for longer than its session expiry',
-  cleanStart: 'its session ended because it connected with a clean start, or as another user',
+  cleanStart:
+    'its session ended because it connected with a clean start, or as another user or tenant',
 } as const;
 
 export type SessionEnd = keyof typeof sessionEnds;

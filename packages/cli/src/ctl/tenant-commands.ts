@@ -48,11 +48,14 @@ export const tenantCommands: readonly CtlCommand[] = [
       const removal = await remove(dryRun === true);
       if (json) print(removal);
       else {
+        const isEmpty = Object.values(removal.counts).every(count => count === 0);
         say(
-          list(
-            dryRun ? `${mountPoint} has` : `Removed from ${mountPoint}`,
-            tenantCountTexts(removal.counts),
-          ),
+          isEmpty
+            ? `${mountPoint} has nothing to remove. "godwit ctl tenants" lists the tenants.`
+            : list(
+                dryRun ? `${mountPoint} has` : `Removed from ${mountPoint}`,
+                tenantCountTexts(removal.counts),
+              ),
         );
         say(
           list(
