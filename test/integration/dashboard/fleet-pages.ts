@@ -142,6 +142,10 @@ async function terminal(): Promise<void> {
   const listed = await run('sh', ['-c', line.replace('problems', `refused --cause-id ${id}`)]);
   for (const text of [listed, await site.ctl('problems')])
     equal(text.match(/publish {2}fridge/g)?.length, 24);
+  await rejects(
+    site.ctl('change-users', '--attr', 'tenant=x', '--attr', 'tenant=birch', '--disable', '--yes'),
+    /names an attribute twice/,
+  );
   match(
     await site.ctl('change-users', '--attr', 'tenant=birch', '--disable', '--yes'),
     /to disconnect: 4.\nUsers changed: 4/,

@@ -28,7 +28,7 @@ const nextSteps: Readonly<Record<Exclude<AlarmName, 'queue'>, string>> = {
   disk: 'free some space, or lower the bytesMax of streams, queues and flows',
   drain: 'run "godwit ctl undrain" when the maintenance is over',
   file: 'correct the cause, and run "godwit ctl reload"',
-  flow: 'do what the message says, or look at the flow with "godwit ctl flows"',
+  flow: 'remove the cause that the message names, and look at the flow with "godwit ctl flows"',
   home: 'read the log of that home; in a cluster, run "godwit cluster status"',
   limit: 'compare "godwit ctl limits", and raise the limit or delete data that you no longer need',
   load: 'find the busiest clients with "godwit ctl traffic", and limit them or add capacity',

@@ -158,8 +158,11 @@ async function changeUsers(api: AdminClient, values: CtlValues): Promise<void> {
     throw new UsageError('expected --disable, --enable, --add-group, --remove-group or --set-attr');
   const fault = (text: string): Error => new UsageError(`--set-attr ${text}: expected name=value`);
   const attributes = Object.entries(assignments((setAttr ?? []) as string[], fault));
+  const where = queryWithAttributes({ search, group, attr });
+  if (Object.keys(where.attr).length < ((attr ?? []) as string[]).length)
+    throw new UsageError('--attr names an attribute twice; run the command once for each value');
   const body: ApiBody<'patch /users'> = {
-    where: queryWithAttributes({ search, group, attr }),
+    where,
     disabled: disable || enable ? Boolean(disable) : undefined,
     addGroups: userInput(addGroup),
     removeGroups: userInput(removeGroup),
