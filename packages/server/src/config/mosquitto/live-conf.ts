@@ -104,7 +104,10 @@ function chosenDataDir({
   return dataDir ?? assigned ?? environment?.GODWIT__STORAGE__DATA_DIR ?? defaultDataDir;
 }
 
-/** Undefined if the folder cannot be made. Mosquitto too serves although it cannot save its data. */
+/**
+ * The path of Godwit's data folder beside `mosquitto.db`, or undefined if it cannot be made. The
+ * broker then serves without saving, as Mosquitto does.
+ */
 function folderBeside(db: string): string | undefined {
   const folder = `${db}.godwit`;
   try {
