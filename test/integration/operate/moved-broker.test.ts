@@ -139,14 +139,13 @@ suite('a mosquitto.conf', { skip: skipWhereMissing(mosquittoMissing) }, () => {
   });
 
   test('migrate finds the files of a Compose folder, and fails if one is missing', async t => {
-    const site = new MovedBroker(t);
-    site.configure(
-      ...open(await freePort()),
-      'persistence true',
-      'persistence_location @/mqtt/data/',
-    );
+    const [site, port] = [new MovedBroker(t), await freePort()];
+    site.configure(...open(port), 'persistence true', 'persistence_location @/mqtt/data/');
     site.write('mqtt/data/.keep', '');
-    await (await site.start('mosquitto')).stop('SIGTERM');
+    const broker = await site.start('mosquitto');
+    // Mosquitto misses a SIGTERM that arrives before it has begun to serve.
+    await site.device(port);
+    await broker.stop('SIGTERM');
     site.write(
       'compose.yaml',
       '    - ./mqtt/config:/mosquitto/config:ro\r\n    - "./keys:/secrets"\r\n',
