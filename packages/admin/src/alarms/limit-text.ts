@@ -1,7 +1,7 @@
 /** Says what has happened when the counter of a limit grows. */
 import type { Metrics } from '@godwit/broker';
 
-/** By counter: the thing that is counted, and what was done to it. */
+/** For each limit's counter: the thing that it counts, and what the broker did to that thing. */
 const hits: Readonly<Record<string, readonly [noun: string, outcome: string] | undefined>> = {
   connectionsRefused: ['connection', 'closed at a limit, such as limits.connectionsMax'],
   connectionsRefusedListener: ['connection', 'refused at a listener’s connectionsMax'],
@@ -35,7 +35,7 @@ const hits: Readonly<Record<string, readonly [noun: string, outcome: string] | u
   retainedRefused: ['retained message', 'refused at a limit, such as limits.retainedMessagesMax'],
 } satisfies Partial<Record<keyof Metrics, [string, string]>>;
 
-/** As `3 messages were dropped because a queue was full`. Without `count`, it has no number. */
+/** Describes a limit's hits, as in `3 messages were dropped because a queue was full`. */
 export function limitText(counter: string, count?: number): string {
   const [noun, outcome] = hits[counter] ?? ['request', `stopped at a limit (${counter})`];
   if (count === 1) return `1 ${noun} was ${outcome}`;

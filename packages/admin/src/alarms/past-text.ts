@@ -3,7 +3,7 @@ import type { AlarmCode } from './alarm-codes.ts';
 import type { AlarmFacts, AlarmField } from './alarm-facts.ts';
 import { limitText } from './limit-text.ts';
 
-/** `{field}` stands for a fact. The record keeps only the facts that last as long as the alarm. */
+/** Each alarm in the past tense. A `{field}` must be a fact that never changes during the alarm. */
 const sentences: Readonly<Record<Exclude<AlarmCode, 'limit-hit'>, string>> = {
   'authenticator-failed': 'clients were turned away because their logins could not be checked',
   'backup-failed': 'a backup into {file} failed',
@@ -104,7 +104,7 @@ interface Told {
   readonly message: string;
 }
 
-/** An alarm with an unknown code or without its facts, as from another version, is quoted. */
+/** Says an alarm in the past tense, or quotes its message if its code or a fact is unknown. */
 export function pastText({ name, code, facts = {}, message }: Told): string {
   if (code === 'start-unclean') return message;
   if (code === 'limit-hit') return limitText(name);

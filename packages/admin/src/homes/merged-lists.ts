@@ -121,7 +121,7 @@ export async function refusals(
 
 type Causes = ApiAnswer<'get /causes'>;
 
-/** Each client belongs to one home, so the homes' counts add up. */
+/** Merges the causes of all homes. Each client belongs to one home, so the counts add up. */
 export async function causes(request: HomeRequest<PageQuery>): Promise<Causes> {
   const { limit } = request.input.query;
   const answers = await request.gather(home =>

@@ -165,7 +165,8 @@ export const refusalRoutes = [
       const items = [];
       for (const [id, entries] of [...groups].slice(0, limit)) {
         const [latest] = entries;
-        // A restart forgets the evictions, and a burst leaves none. In a full record, both hit the large causes.
+        // Evictions before a restart and the excess of a burst are not tallied. So in a full
+        // record, a large cause may have more clients than it shows.
         const mayLackClients =
           byKind.get(latest.kind)!.length >= entriesMax && entries.length >= entriesMax / 10;
         items.push({

@@ -11,7 +11,7 @@ const textLengthMax = 160;
 
 interface Step {
   readonly atMs: number;
-  /** In the order of `seriesNames`; null if nothing was measured. */
+  /** One value for each of `seriesNames`; null if nothing was measured. */
   readonly values: (number | null)[];
   severity: Alarm['severity'] | null;
   alarms: readonly string[];
@@ -20,7 +20,7 @@ interface Step {
 class Period {
   readonly stepMs: number;
   readonly #lengthMs: number;
-  /** The oldest first. A time without samples has no step. */
+  /** The period's steps, oldest first. A time without samples has no step. */
   steps: Step[] = [];
   /** For each series, the number of values in the last step. */
   #counts: number[] = [];

@@ -3,7 +3,7 @@ import type { StreamInfo } from '@godwit/broker';
 import type { Alarm } from '../alarms/alarm.ts';
 import { brokerAlarm } from '../alarms/broker-alarm.ts';
 
-/** Clients choose their topics and identifiers, which may be very long. */
+/** Upper bound on a name in the alarm's text, because clients can choose very long ones. */
 const nameLengthMax = 200;
 
 export function streamAlarms({ name: stream, deletesEarly }: StreamInfo): Alarm[] {

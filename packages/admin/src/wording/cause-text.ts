@@ -2,7 +2,7 @@
 import type { RefusalCause, RefusalEntry } from '@godwit/broker';
 import type { Spread } from '@godwit/broker/internal';
 
-/** These phrases have neither tense nor number, so they fit one client or many, now or earlier. */
+/** A short phrase for each cause of a refusal. It must fit one client or many, now or earlier. */
 const labels: Readonly<Record<RefusalCause, string>> = {
   bad_credentials: 'wrong user name or password',
   not_authorized: 'not authorized',
@@ -37,7 +37,7 @@ const labels: Readonly<Record<RefusalCause, string>> = {
   other: 'the log has the reason',
 };
 
-/** For these causes, the detail says more than the label. */
+/** The causes whose line shows the refusal's `detail`, which is more exact than their label. */
 const detailed: readonly RefusalCause[] = [
   'bad_credentials',
   'not_authorized',
@@ -57,7 +57,7 @@ export function eventText({ kind, mistake, detail }: RefusalEntry, isPlural = fa
   return kind === 'drop' ? 'missed messages' : `could not ${kind}`;
 }
 
-/** As `at least 1,200 clients`. */
+/** Says how many clients a cause has hit, as in `at least 1,200 clients`. */
 function clientsText({ clients, isLowerBound }: Spread): string {
   return `${isLowerBound ? 'at least ' : ''}${clients.toLocaleString('en')} ${clients === 1 ? 'client' : 'clients'}`;
 }
@@ -67,7 +67,7 @@ interface Cause extends Spread {
   readonly latest: RefusalEntry;
 }
 
-/** As `300 clients could not connect: banned`. */
+/** Describes a cause in one line, as in `300 clients could not connect: banned`. */
 export function causeText(group: Cause): string {
   const { latest, clients, detail } = group;
   const event = eventText(latest, clients > 1);

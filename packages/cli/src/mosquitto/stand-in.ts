@@ -22,7 +22,7 @@ export async function readAsMosquitto(sources: ConfigSources): Promise<LoadedCon
   return readConfigFrom(sources, lines);
 }
 
-/** The variables `PUID` and `PGID` come before the user's name, as in Mosquitto 2.1. */
+/** Changes from root to the user `name`. `PUID` and `PGID` override its ids, as in Mosquitto 2.1. */
 function leaveRoot(name: string): void {
   process.seteuid!(name);
   const user = userInfo();

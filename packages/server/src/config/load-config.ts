@@ -33,7 +33,7 @@ export async function readConfigFrom(
   return { ...given, ...loaded, file: sources.file, again: () => readAgain(sources, given) };
 }
 
-/** A typo must not remove a running bridge, because nothing would keep its messages meanwhile. */
+/** Reads the sources for a reload. It refuses a newly faulty bridge, which would lose messages. */
 async function readAgain(
   sources: ConfigSources,
   before: Pick<LoadedConfig, 'bridgeFaults'>,

@@ -133,10 +133,10 @@ export function alarmTitle({ message, facts: { node, peer, server } = {} }: Alar
   );
 }
 
-/** More alarms of one code than this share a line. */
+/** Up to this many alarms with the same code get a line each. More of them share one line. */
 const apartMax = 3;
 
-/** The alarms of each line, the critical ones first. */
+/** Groups the alarms that share a line in the list of problems. Critical alarms come first. */
 export function alarmGroups(alarms: readonly Alarm[]): Alarm[][] {
   const sorted = alarms.toSorted((a, b) => a.severity.localeCompare(b.severity));
   const groups = Map.groupBy(sorted, ({ name, code, message }) => `${name} ${code ?? message}`);

@@ -12,7 +12,7 @@ type RecordedAlarm = ApiItem<'get /alarms/history'>;
 export const recentMs = 24 * 3_600_000;
 /** A cause counts as open for this long after its last event, because devices pause between attempts. */
 const openMs = 15 * 60_000;
-/** Fewer clients that have each lost one connection are no problem. */
+/** Single lost connections count as a problem once they have hit this many clients. */
 const lostClientsMin = 10;
 
 /** The alarms that have ended within the last day. @param startedAtMs when this run began */

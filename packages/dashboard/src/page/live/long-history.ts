@@ -12,7 +12,7 @@ export interface Mark {
 export class LongHistory {
   /** Wall time in seconds. */
   times: readonly number[] = [];
-  /** Changes in place, so that a chart that is already drawn sees it. */
+  /** The times with alarms. The array changes in place, because a drawn chart refers to it. */
   readonly marks: Mark[] = [];
   #series = new Map<string, readonly (number | null)[]>();
 

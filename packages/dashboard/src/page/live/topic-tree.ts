@@ -12,7 +12,7 @@ const namesOfPage = 200;
 /** The most names that the broker returns for one request. */
 const namesMax = 1_000;
 
-/** The names shown of a branch that has opened by itself. More would push its siblings out of sight. */
+/** An automatically opened branch shows this many names, so that its siblings stay in sight. */
 const briefNames = 5;
 
 const collator = new Intl.Collator('en', { numeric: true });

@@ -96,7 +96,7 @@ function symptomOf(
       : symptom('disk-failed', 'its disk does not answer', isFaster);
   }
   const others = samples.filter(one => one !== own);
-  // This cause stops the machine's log server, which must not interrupt a handover.
+  // The cause `unsteady` stops the machine's log server, which must not interrupt a handover.
   if (node === aside && !own.runsHomes && isBreaking(own, others))
     return symptom('unsteady', 'its links to other nodes keep breaking');
   const unsteady = unsteadiness(node, others);

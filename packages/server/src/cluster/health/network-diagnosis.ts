@@ -69,7 +69,7 @@ function isLossy(own: NodeSample, others: readonly NodeSample[]): boolean {
   return isMutual && perLink >= Math.max(line.stallsMin, line.lossyFactor * perOtherLink);
 }
 
-/** A single late link says nothing about a line, so this needs at least two. */
+/** Whether most of a machine's links are late. It takes two, because one says nothing of a line. */
 function areMostLinksLate(
   own: NodeSample,
   others: readonly NodeSample[],

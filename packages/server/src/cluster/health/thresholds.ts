@@ -9,7 +9,7 @@ export const judging = {
   windowSeconds: 10,
   /** A suspect is set aside if it was found sick for most of the window. Only one machine can be. */
   lastingSeconds: 6,
-  /** These causes count sooner. Free space has no noise, and `unsteady` has already taken two absences. */
+  /** Shorter `lastingSeconds` by cause. Free space has no noise, and `unsteady` has already taken two absences. */
   soonerSeconds: { 'disk-full': 1, unsteady: 2 } as Readonly<Record<string, number | undefined>>,
   /** A machine returns once the others have needed it for this long. A report counts for 4 s. */
   neededSeconds: 5,
@@ -26,11 +26,11 @@ export const disk = {
   checkMs: 2_000,
   /** This many syncs in a row must be slow, because a healthy disk has single slow ones. */
   syncsKept: 3,
-  /** A sync is slow from here on. A healthy cluster acknowledges in 4 to 24 ms, and the trials add 400 ms. */
+  /** A sync that takes this long is slow. A healthy cluster acknowledges in 4 to 24 ms, and the trials add 400 ms. */
   slowSyncMs: 200,
   /** A slow disk must take this many times as long as each other one, or moving its work would gain little. */
   slowFactor: 4,
-  /** A call hangs from here on. It is half the time after which a home gives up on its disk. */
+  /** A disk call that takes this long counts as hung. It is half the time after which a home gives up on its disk. */
   hungSyncMs: 5_000,
 } as const;
 

@@ -58,7 +58,7 @@ export function causeProblems(
 function Clients({ cause, find }: { readonly cause: Cause; readonly find: string | undefined }) {
   const { id: causeId, clients, count, isLowerBound, detail, latest } = cause;
   const [limit, setLimit] = useState(firstRows);
-  // The latest clients of a large cause change every second, and could not be read.
+  // A large cause's list of clients is not refreshed, because it would change too fast to read.
   const everyMs = clients > firstRows ? 0 : refreshMs;
   const list = useResource(
     `${limit} ${everyMs}`,

@@ -108,7 +108,7 @@ function rightsText(row: RefusedAnswer): string {
 
 function Story({ row, within }: Pick<Props, 'within'> & { readonly row: RefusedAnswer }) {
   const { kind, cause, clientId, username, address, topic, reason, detail, home } = row;
-  // For these causes the detail says all that the general reason does.
+  // The detail of a refused login or right already includes the general reason.
   const isExplained = detail !== '' && (cause === 'not_authorized' || cause === 'bad_credentials');
   const rights = rightsText(row);
   const said =

@@ -73,7 +73,7 @@ export function Traffic() {
 
 /** What a connected client has sent and received. */
 export function ClientCounts({ id }: { readonly id: string }) {
-  // Each measurement looks at every connection, so a large broker rests longer.
+  // Each measurement looks at every connection, so a large broker is polled less often.
   const everyMs = Math.max(refreshMs, (updates.latest.peek()?.now.connectionsOpen ?? 0) / 10);
   const row = useResource(
     id,

@@ -64,7 +64,7 @@ const strips: readonly {
   },
 ];
 
-/** The charts after this many are shown on demand. */
+/** The number of charts that are always shown. The others appear on demand. */
 const mainStrips = 2;
 
 const seconds = { live: 300, hour: 3_600 };
@@ -76,7 +76,7 @@ const spans = [
 ] as const;
 
 export function Charts({ uptimeSeconds }: { readonly uptimeSeconds: number | undefined }) {
-  // The charts begin with the shortest span that has all of the last day that the broker knows.
+  // The default span is the shortest one that covers the broker's uptime, but at most a day.
   const usual = useMemo(
     () => (['live', 'hour'] as const).find(one => (uptimeSeconds ?? 0) <= seconds[one]) ?? 'day',
     [uptimeSeconds === undefined],

@@ -29,7 +29,7 @@ const clientLimits = [
   ['queueBytesMax', 'Queued bytes', bytes],
   ['inflightMax', 'Messages in flight', count],
 ] as const;
-/** Only a tenant can have the limits after those of a client. */
+/** The limits that any client can have, followed by those that only a tenant can have. */
 const limits = [
   ...clientLimits,
   ['connectionsMax', 'Connections', count],
