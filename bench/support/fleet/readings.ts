@@ -36,8 +36,8 @@ interface Device {
 
 const payload = Buffer.alloc(100, 'x');
 const pubackBytes = 4;
-/** The fleet pauses while this many readings are unanswered, which bounds a slow broker's backlog. */
-const unansweredMax = 2000;
+/** The fleet pauses while this many readings are unanswered. NATS drops clients behind a long backlog. */
+const unansweredMax = 200;
 
 function writeCalls(pid: number): number {
   return Number(/syscw: (\d+)/.exec(readFileSync(`/proc/${pid}/io`, 'latin1'))![1]);
@@ -113,6 +113,9 @@ export class Readings {
     socket.on('data', ({ length }) => {
       for (bytes += length; bytes >= pubackBytes; bytes -= pubackBytes)
         this.#waitsMs.push(performance.now() - device.sentMs.shift()!);
+    });
+    socket.once('end', () => {
+      throw new Error(`the broker on port ${this.#broker.port} has disconnected ${clientId}`);
     });
     this.#devices.push(device);
   }
