@@ -16,7 +16,7 @@ import { systemClock } from '@godwit/runtime';
 import type { Observers } from '../access/observers.ts';
 import { rulePlaceOf } from '../access/rule-place.ts';
 import { unboundUsers } from '../access/unbound-users.ts';
-import { accessWarnings } from '../config/access-warnings.ts';
+import { accessRisks } from '../config/access-warnings.ts';
 import type { Config } from '../config/config.ts';
 import { ConfigError } from '../config/config-error.ts';
 import type { LoadedConfig } from '../config/config-sources.ts';
@@ -102,7 +102,7 @@ export function adminSystem(server: Administered): AdminSystem {
       return server.users;
     },
     passwordFiles: () => server.passwordFiles ?? [],
-    accessWarnings: () => accessWarnings(server.config),
+    accessWarnings: () => accessRisks(server.config),
     unboundUsers: named => [...unboundUsers(server.config, server.passwordFiles ?? [], named)],
     offlineDelayMs: () => 1000 * (server.config.presence?.offlineDelaySeconds ?? 0),
     get settings() {

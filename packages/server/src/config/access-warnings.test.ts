@@ -47,9 +47,9 @@ test('the keys of an authenticator raise and end its warnings', () => {
     match(warningsOf({ type: 'sql', algorithm }, bound), /recover the passwords/);
 });
 
-test('the start, a reload and the API report each warning once', async () => {
+test('the start, a reload and the API report each risk once, and a doubtful secret is only logged', async () => {
   await using site = new ServerSite();
-  site.write('secret', 'x'.repeat(32));
+  site.write('secret', `${'x'.repeat(32)} `);
   const toml =
     'admin.port = 0\n[[listeners]]\nport = 0\n[[authenticators]]\ntype = "jwt"\nsecretFile = "@/secret"';
   const server = await site.startServer(`${toml}\naudiences = ["a"]`);
@@ -58,7 +58,7 @@ test('the start, a reload and the API report each warning once', async () => {
   await callApi(server, 'POST', '/config/reload', {});
   const [, { items }] = await callApi(server, 'GET', '/access-warnings');
   equal(items.length, 2);
-  for (const { message } of items)
+  for (const { message } of [...items, { message: 'ends with a blank' }])
     equal(site.lines.filter(line => line.includes(message)).length, 1);
 });
 

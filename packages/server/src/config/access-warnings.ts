@@ -16,22 +16,33 @@ const clientsOfType: Readonly<Record<AuthenticatorConfig['type'], string>> = {
   sql: 'the users of this database',
 };
 
-/** One sentence for each risk, beginning with its place in the configuration. */
-export function accessWarnings(config: Config): string[] {
-  const authenticators = config.authenticators.flatMap((one, at) =>
-    [
+/** One sentence for each risk, beginning with its authenticator's place in the configuration. */
+export function accessRisks(config: Config): string[] {
+  return config.authenticators.flatMap((one, at) =>
+    placed(`authenticators.${at}`, [
       withoutRules(one, config),
       anyAudience(one),
       weakPasswords(one),
+    ]),
+  );
+}
+
+/** The risks and the doubtful secrets. Such a secret may well work, so the dashboard shows only the risks. */
+export function accessWarnings(config: Config): string[] {
+  const authenticators = config.authenticators.flatMap((one, at) =>
+    placed(`authenticators.${at}`, [
       blankEnd(one.secretFile, /\r?\n$/),
       blankEnd(one.bindPasswordFile),
-    ].flatMap(text => (text === null ? [] : `authenticators.${at}: ${text}`)),
+    ]),
   );
-  const remotes = Object.entries(config.remotes ?? {}).flatMap(([name, { passwordFile }]) => {
-    const text = blankEnd(passwordFile);
-    return text === null ? [] : `remotes.${name}: ${text}`;
-  });
-  return [...authenticators, ...remotes];
+  const remotes = Object.entries(config.remotes ?? {}).flatMap(([name, { passwordFile }]) =>
+    placed(`remotes.${name}`, [blankEnd(passwordFile)]),
+  );
+  return [...accessRisks(config), ...authenticators, ...remotes];
+}
+
+function placed(place: string, texts: readonly (string | null)[]): string[] {
+  return texts.flatMap(text => (text === null ? [] : `${place}: ${text}`));
 }
 
 /** @param ignored the end of the file that its reader removes */
