@@ -4,7 +4,7 @@ import { deepEqual, equal, partialDeepStrictEqual, throws } from 'node:assert/st
 import { test } from 'node:test';
 import { RawClient } from '@godwit/testkit';
 import { durableWorld } from '../testing/durable-world.ts';
-import { numbers, published, textsAt } from '../testing/mesh-clients.ts';
+import { messagesAt, numbers, published, textsAt } from '../testing/mesh-clients.ts';
 import { lasting, TenantWorld } from '../testing/tenant-world.ts';
 import { publishOf, subscribe } from '../testing/test-broker.ts';
 
@@ -133,4 +133,21 @@ test('a client without a mount point belongs to the tenant of its verified attri
   );
   for (const id of ['a identity', 'a client', 'ab identity']) await world.lasting(id);
   deepEqual(await count(world, 'a'), { ...nothing, sessions: 1, presenceRecords: 1 });
+});
+
+test('a presence record names its mount point without a field that would need a column', async () => {
+  const world = await TenantWorld.start(1, {}, { broker: { presence: {} } });
+  const backend = await world.lasting('backend');
+  await subscribe(backend, '$presence/pump');
+  world.entrance = { mountPoint: 't/fixed/' };
+  await world.join('a', 'pump');
+  world.first.disconnect('pump');
+  await world.clock.advance(60_000);
+  const records = await messagesAt(backend);
+  equal(records.length, 2);
+  for (const { payload, properties } of records) {
+    equal(Buffer.from(payload).includes('fixed'), false);
+    deepEqual(properties?.userProperties, [['mountpoint', 't/fixed/']]);
+  }
+  deepEqual(await count(world, 'fixed'), { ...nothing, presenceRecords: 1 });
 });

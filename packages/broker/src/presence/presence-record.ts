@@ -1,5 +1,6 @@
 /** The topic and the JSON of a client's presence record. The field names are those of EMQX's events. */
 import type { ClientInfo } from '../hooks/hook-types.ts';
+import type { MessageInit } from '../message/encode-message.ts';
 import type { LeaveReason } from '../session/departure.ts';
 
 /** The clients' presence records are below this prefix. */
@@ -13,7 +14,10 @@ export interface PresenceRecord {
   readonly clientid: string;
   /** Absent unless an authenticator has verified it. */
   readonly username?: string | undefined;
-  /** Absent unless the client's listener has a mount point. */
+  /**
+   * Absent unless the client's listener has a mount point. It is a user property and not part of
+   * the JSON, because a flow that writes whole records to a table needs a column for each field.
+   */
   readonly mountpoint?: string | undefined;
   readonly ipaddress: string;
   readonly proto_ver: number;
@@ -49,11 +53,24 @@ export function clientIdOf(topic: string): string {
   }
 }
 
-/** Returns null for a payload that is no record of this client. */
-export function parseRecord(payload: Uint8Array, clientId: string): PresenceRecord | null {
+type RecordContent = Pick<MessageInit, 'payload' | 'properties'>;
+
+export function encodeRecord({ mountpoint, ...fields }: PresenceRecord): RecordContent {
+  const payload = Buffer.from(JSON.stringify(fields));
+  if (mountpoint === undefined) return { payload };
+  return { payload, properties: { userProperties: [['mountpoint', mountpoint]] } };
+}
+
+/** Returns null for a message that is no record of this client. */
+export function parseRecord(
+  { payload, properties }: RecordContent,
+  clientId: string,
+): PresenceRecord | null {
   try {
     const record: PresenceRecord = JSON.parse(Buffer.from(payload).toString());
-    return record.clientid === clientId && typeof record.online === 'boolean' ? record : null;
+    if (record.clientid !== clientId || typeof record.online !== 'boolean') return null;
+    const mountpoint = properties?.userProperties?.find(([name]) => name === 'mountpoint')?.[1];
+    return mountpoint === undefined ? record : { ...record, mountpoint };
   } catch {
     return null;
   }

@@ -11,7 +11,12 @@ import { clientEventsPrefix } from '../routing/reserved-topic.ts';
 import { fitsTopicLimits, type Limits } from '../settings/limits.ts';
 import type { PresenceSettings } from '../settings/presence-options.ts';
 import { Deadline, type TimerWheel } from '../time/timer-wheel.ts';
-import { type PresenceRecord, presencePrefix, topicPartOf } from './presence-record.ts';
+import {
+  encodeRecord,
+  type PresenceRecord,
+  presencePrefix,
+  topicPartOf,
+} from './presence-record.ts';
 
 export interface WriterContext extends DistributeContext {
   readonly limits: Limits;
@@ -142,8 +147,8 @@ export class RecordWriter {
     const topic = presencePrefix + part;
     if (record === null) return this.send({ topic, payload: noBytes, qos: 1, retain: true });
     if (!this.#fits(topic)) return true;
-    const payload = Buffer.from(JSON.stringify(record));
-    const properties = record.online ? undefined : { messageExpiryInterval: keepSeconds };
+    const { payload, properties: own } = encodeRecord(record);
+    const properties = record.online ? own : { ...own, messageExpiryInterval: keepSeconds };
     if (!this.send({ topic, payload, qos: 1, retain: true, properties })) return false;
     if (!emqxTopics) return true;
     const event = `${clientEventsPrefix}godwit/clients/${part}/${record.online ? '' : 'dis'}connected`;

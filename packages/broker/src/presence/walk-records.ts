@@ -1,4 +1,5 @@
 /** Reads the presence records of this home's clients from all homes, without stalling the broker. */
+import { publishedMessage } from '../hooks/hook-arguments.ts';
 import { clientIdOf, type PresenceRecord, parseRecord, presencePrefix } from './presence-record.ts';
 import type { WriterContext } from './record-writer.ts';
 
@@ -42,9 +43,8 @@ export async function walkRecords(
     } else if (value !== null) {
       const clientId = clientIdOf(value.topic);
       if (homes?.owns(clientId) ?? true) {
-        const payload = value.bytes.subarray(value.payloadStart, value.payloadEnd);
         const isOurs = value.publisher === '';
-        visit(value.topic, isOurs ? parseRecord(payload, clientId) : null);
+        visit(value.topic, isOurs ? parseRecord(publishedMessage(value), clientId) : null);
       }
     }
     if (steps % stepsAtOnce === 0) await new Promise<void>(go => clock.defer(go));
