@@ -57,6 +57,26 @@ suite('JwtAuthenticator', () => {
     equal(named.verdict === 'allow' && named.username, 'bob');
   });
 
+  test('a token must name the configured issuer and audience, as a password and in AUTH', async () => {
+    for (const [claim, options] of [
+      ['iss', { issuer: 'ours' }],
+      ['aud', { audience: 'ours' }],
+      ['aud', { audiences: ['ours'] }],
+    ] as const) {
+      for (const value of ['ours', 'theirs', undefined]) {
+        const claims = { [claim]: value };
+        const [method] = (await withSecret(options)).authMethods;
+        const exchange = await method.begin({ ...request(), isReauthentication: false });
+        const step = await exchange.next(Buffer.from(await token(claims)));
+        const areAllowed = [
+          (await verdict(claims, options)).verdict === 'allow',
+          step.reasonCode === 0,
+        ];
+        deepEqual(areAllowed, [value === 'ours', value === 'ours'], `${claim} is ${value}`);
+      }
+    }
+  });
+
   test('a path through a claim that is no object finds nothing', async () => {
     for (const realm of [null, 'text']) {
       const options = { requiredClaims: { 'realm.length': '4' } };

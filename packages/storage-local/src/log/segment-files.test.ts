@@ -1,5 +1,5 @@
 /** Without a readable list of files, a start still finds all data, and still notices a hole in a log. */
-import { equal, rejects } from 'node:assert/strict';
+import { deepEqual, equal, rejects } from 'node:assert/strict';
 import { test } from 'node:test';
 import type { SimulatedDisk } from '../disk/simulated-disk.ts';
 import { World } from '../testing/world.ts';
@@ -14,8 +14,12 @@ async function withDamagedList(): Promise<World> {
   return world;
 }
 
-test('a damaged list of files costs no entry', async () => {
-  equal((await (await withDamagedList()).start()).found.size, 16);
+test('a damaged list of files is reported, and costs no entry', async () => {
+  const world = await withDamagedList();
+  const reports: unknown[] = [];
+  world.onDamage = damage => void reports.push(damage);
+  equal((await world.start()).found.size, 16);
+  deepEqual(reports, [{ file: FILE_LIST, count: 0 }]);
 });
 
 const harms: [string, (disk: SimulatedDisk, name: string) => unknown, string][] = [

@@ -1,0 +1,35 @@
+/** A message that found no room at first is not lost when there is room again. */
+import { deepEqual } from 'node:assert/strict';
+import { test } from 'node:test';
+import { PacketType } from '@godwit/protocol';
+import { durableWorld } from '../testing/durable-world.ts';
+import { textsAt } from '../testing/mesh-clients.ts';
+import { arrivedAt, publishOf, subscribe } from '../testing/test-broker.ts';
+
+for (const full of ['disk', 'queue']) {
+  test(`an MQTT 3.1.1 client's resend after a full ${full} does not pass for a duplicate`, async () => {
+    const world = await durableWorld(
+      { queueFullPolicy: 'reject', limits: { queueMessagesMax: full === 'queue' ? 1 : 9 } },
+      true,
+    );
+    const reader = await world.lasting();
+    await subscribe(reader, 'a', { qos: 1 });
+    reader.stream.destroy();
+    const connect = () =>
+      world.connected({ clientId: 'old', cleanStart: false, protocolVersion: 4 });
+    const first = await connect();
+    world.broker.publish('a', '1', { qos: 1 });
+    await world.settle();
+    world.engine.setFull(full === 'disk');
+    first.send(publishOf('a', '2', { qos: 2 }));
+    deepEqual(await arrivedAt(first), []);
+    const second = await connect();
+    second.send(publishOf('a', '2', { qos: 2, dup: true }));
+    deepEqual(await arrivedAt(second), []);
+    world.engine.setFull(false);
+    const back = await world.lasting();
+    await world.clock.advance(1000);
+    await second.expect(PacketType.pubrec);
+    deepEqual(await textsAt(back), ['1', '2']);
+  });
+}
