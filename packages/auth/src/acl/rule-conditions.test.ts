@@ -39,9 +39,9 @@ for (const [key, ...values] of conditions) {
 }
 
 test("each variable in a topic stands for the client's own value only", () => {
-  const variables = { '%u': 'ada', '%c': 'c', [`\${commonName}`]: 'lamp', [`\${a}`]: '1' };
-  for (const [topics, own] of Object.entries(variables)) {
-    const allowed = Object.values(variables).filter(topic => mayPublish({ topics }, topic));
+  const variables = { ada: '%u', c: '%c', lamp: `\${commonName}`, 1: `\${a}` };
+  for (const [own, topics] of Object.entries(variables)) {
+    const allowed = Object.keys(variables).filter(topic => mayPublish({ topics }, topic));
     deepEqual(allowed, [own]);
   }
 });

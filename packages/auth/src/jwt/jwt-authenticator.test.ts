@@ -66,7 +66,7 @@ suite('JwtAuthenticator', () => {
       for (const value of ['ours', 'theirs', undefined]) {
         const claims = { [claim]: value };
         const [method] = (await withSecret(options)).authMethods;
-        const exchange = await method.begin({ ...request(), isReauthentication: false });
+        const exchange = method.begin({ ...request(), isReauthentication: false });
         const step = await exchange.next(Buffer.from(await token(claims)));
         const areAllowed = [
           (await verdict(claims, options)).verdict === 'allow',

@@ -150,6 +150,10 @@ for (const call of ['write', 'datasync'] as const) {
     await table.close();
     const keys = await keysIn(directory);
     assert.ok(keys.includes(1) && !keys.includes(3));
+    await table.open();
+    await table.write(new Map([[3, Uint8Array.of(3)]]));
+    await table.close();
+    assert.deepEqual(await keysIn(directory), [...keys, 3]);
   });
 }
 
