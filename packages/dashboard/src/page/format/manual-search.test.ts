@@ -78,6 +78,7 @@ test('the words of a user in trouble find their section among the first three hi
     'address already in use': 'troubleshooting.md#the-broker-does-not-start',
     'Before you upgrade': 'upgrade.md#upgrade',
     'login failures in logs': 'events.md#the-log',
+    'upgrade without downtime': '#upgrade',
     'read db file': 'cli.md#store',
     'per topic metrics': 'metrics.md',
     EADDRINUSE: 'troubleshooting.md#the-broker-does-not-start',
