@@ -81,16 +81,16 @@ export const topicAliasCases: readonly ConformanceCase[] = [
       const [one, two] = [await t.connect(), await t.connect()];
       const properties = { topicAlias: 1 };
       for (const name of ['one', 'two']) await subscriber.subscribe(t.topic(name), { qos: 0 });
+      // MQTT promises no order between two publishers, so each message is awaited before the next.
       await one.publish(t.topic('one'), 'named', { qos: 1, properties });
+      await subscriber.receive({ topic: t.topic('one') });
       await two.publish(t.topic('two'), 'named', { qos: 1, properties });
+      await subscriber.receive({ topic: t.topic('two') });
       await one.publish('', 'aliased', { qos: 1, properties });
+      await subscriber.receive({ topic: t.topic('one') });
       await two.publish('', 'aliased', { qos: 1, properties });
-      const messages = await collectMessages(t, subscriber, one);
-      const topics = messages.map(({ topic }) => topic);
-      deepEqual(
-        topics,
-        ['one', 'two', 'one', 'two'].map(name => t.topic(name)),
-      );
+      await subscriber.receive({ topic: t.topic('two') });
+      await t.expectNothing(subscriber, two);
     },
   },
   {
