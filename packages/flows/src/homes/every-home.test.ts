@@ -58,6 +58,26 @@ test('the key can be set and removed under a backlog', async () => {
   deepEqual(await delivered(world), onAll('a', 'b', 'c', 'd'));
 });
 
+test('a home that crashes before it reports the end of its part is not awaited', async () => {
+  const world = await started({ isDown: true });
+  await world.publish('a');
+  await world.reload({ everyHome: false });
+  world.crash(2);
+  world.isDown = false;
+  await world.clock.advanceUntil(() => world.waiting[1] === null, 60_000);
+  await world.clock.advance(200);
+  world.crash(1);
+  await world.clock.advance(20_000);
+  deepEqual(world.status.missingHomes, [1, 2]);
+  world.opensFlows = false;
+  await world.start(1);
+  deepEqual([world.status.missingHomes, world.status.waitingMessages], [[2], 1]);
+  world.opensFlows = true;
+  await world.start(2);
+  equal(await world.run(world.flows.clearDeadLetters('f')), 0);
+  deepEqual([world.written.toSorted(), world.status.counts.done], [onAll('a'), 3]);
+});
+
 test('a backlog on another home does not go through a rule that needs all messages', async () => {
   const world = await started({ isDown: true });
   await world.publish('a');

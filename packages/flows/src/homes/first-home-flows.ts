@@ -4,6 +4,7 @@
  * See docs/adr/0060-flows-on-every-home.md.
  */
 import type { Mesh, ReaderOptions } from '@godwit/broker';
+import { UnknownServiceError } from '@godwit/broker/internal';
 import { systemClock } from '@godwit/runtime';
 import type { FlowSettings, FlowsInUse } from '../config/settings.ts';
 import type { FlowReport } from '../host/flow.ts';
@@ -132,6 +133,7 @@ export class FirstHomeFlows extends Flows {
     super.tick();
     const { broker, engine, clock = systemClock } = this.#options;
     this.#parts.keepOnly(this.#mesh.map.homes, broker.readers.names);
+    this.#forgetEndedParts();
     const divided = this.#parts.all.length === 0 ? [] : this.list().filter(({ homes }) => homes);
     this.#samples = new Map(
       divided.map(({ name, perSecond, waitingMessages }) => {
@@ -144,6 +146,19 @@ export class FirstHomeFlows extends Flows {
       .then(fault => (fault === null ? this.apply(this.#settings) : undefined))
       // The engine itself reports a failure of the disk.
       .catch(() => {});
+  }
+
+  /**
+   * A home that restarts after its last part has drained opens no flows, so it may never report that
+   * the part is gone. Such a home answers that it has no service for flows.
+   */
+  #forgetEndedParts(): void {
+    for (const { home, status } of this.#parts.missing) {
+      if (this.#hasParts(status.name)) continue;
+      callHome(this.#mesh, home, 'deadLetters', { name: status.name, limit: 1 }).catch(error => {
+        if (error instanceof UnknownServiceError) this.#parts.set(home, []);
+      });
+    }
   }
 
   #wantsParts(name: string): boolean {

@@ -27,6 +27,11 @@ export class PartReports {
     return [...this.#byHome.values()].flatMap(({ parts }) => parts);
   }
 
+  /** The last reports of the homes that have stopped reporting. */
+  get missing(): PartReport[] {
+    return this.all.filter(({ home }) => this.#isMissing(home));
+  }
+
   set(home: string, reports: readonly FlowReport[]): void {
     for (const { status: old } of this.#byHome.get(home)?.parts ?? []) {
       const now = reports.find(({ status }) => status.name === old.name)?.status;

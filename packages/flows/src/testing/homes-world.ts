@@ -36,6 +36,8 @@ export class HomesWorld {
   readonly positions: Map<string, Position> = new Map();
   isDown = false;
   isStrict = true;
+  /** False starts homes without flows, as a server does where no part is stored or needed. */
+  opensFlows = true;
   dataId = 'original';
   formatMax: number = Infinity;
   settings: FlowsSettings = {};
@@ -141,6 +143,7 @@ export class HomesWorld {
     const home: Home = { broker, engine, links };
     this.homes.set(number, home);
     await broker.start();
+    if (!this.opensFlows) return;
     const runner = localRunner(clock, () => this.#remote);
     const options = { broker, engine, dataId, clock, random, runner, log() {} };
     home.flows = await (number === 0 ? FirstHomeFlows : OtherHomeFlows).open(options);
