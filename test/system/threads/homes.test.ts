@@ -1,6 +1,6 @@
 /** The whole conformance suite and the crash test against homes on threads. */
 
-import { ok } from 'node:assert/strict';
+import { equal, ok } from 'node:assert/strict';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
@@ -29,11 +29,10 @@ for (const type of ['mqtt', 'ws']) {
       '--concurrency=64',
       '--timeout=30',
     ];
-    const show = (line: string): boolean => {
-      t.diagnostic(line);
-      return true;
-    };
-    await new Program(process.execPath, args, { onLine: show }).finish();
+    const { code, stdout, stderr } = await new Program(process.execPath, args).outcome;
+    // The output begins with the failed cases, and ends with a long table and the counts.
+    equal(code, 0, stderr + stdout.slice(0, 4000));
+    t.diagnostic(stdout.trim().split('\n').at(-1)!);
   });
 }
 
