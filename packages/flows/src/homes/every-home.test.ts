@@ -78,6 +78,16 @@ test('a home that crashes before it reports the end of its part is not awaited',
   deepEqual([world.written.toSorted(), world.status.counts.done], [onAll('a'), 3]);
 });
 
+test('the backlog of a home that is slow to open its flows still counts', async () => {
+  const world = await started({ isDown: true });
+  await world.publish('a');
+  world.crash(1);
+  world.opensFlows = false;
+  await world.start(1);
+  await world.clock.advance(5000);
+  deepEqual([world.status.missingHomes, world.status.waitingMessages], [[1], 3]);
+});
+
 test('a backlog on another home does not go through a rule that needs all messages', async () => {
   const world = await started({ isDown: true });
   await world.publish('a');
