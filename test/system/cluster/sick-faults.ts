@@ -54,8 +54,8 @@ function threadsNamed(machine: Machine, prefix: string): string[] {
 }
 
 function spoilDisk(machine: Machine, calls: string, effect: string): Mend {
-  const ofServer = ['-f', '-p', `${machine.serverPid}`];
-  return inject(calls, effect, threadsNamed(machine, 'libuv'), ofServer);
+  const ofServer = machine.serverPid === 0 ? [] : [['-f', '-p', `${machine.serverPid}`]];
+  return inject(calls, effect, threadsNamed(machine, 'libuv'), ...ofServer);
 }
 
 function delayThreads(machine: Machine, prefix: string, delay: string): Mend {

@@ -3,7 +3,7 @@
  * evictions and the rollouts. A program for `runIsolated`; its argument names one of `trials`.
  */
 import { deepEqual, equal, match, ok, rejects } from 'node:assert/strict';
-import { execFileSync } from 'node:child_process';
+import { execFileSync, spawnSync } from 'node:child_process';
 import { statfsSync } from 'node:fs';
 import { systemClock as clock, sleep } from '@godwit/runtime';
 import { chartFolder } from '../../../../tools/distribution/chart.ts';
@@ -75,7 +75,10 @@ const trials: Record<string, Trial> = {
   'broken-disks': {
     async run() {
       for (const name of ['hung-disk', 'read-only-disk']) {
-        const pid = Number(execFileSync('pgrep', ['-f', `^\\S*nats-server .*${volumeOf(last)}`]));
+        const pattern = `^\\S*nats-server .*${volumeOf(last)}`;
+        const pid = Number(spawnSync('pgrep', ['-f', pattern]).stdout);
+        // A node whose disk has failed stops its log server until it returns.
+        equal(pid > 0, name === 'hung-disk', 'whether the log server runs');
         const mend = await faults[name].start(
           { node: last.node, serverPid: pid } as Machine,
           first,
