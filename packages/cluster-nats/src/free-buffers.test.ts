@@ -1,4 +1,4 @@
-/** When buffers that have piled up lead to a full collection. */
+/** Tests when `freeBuffers` runs a full garbage collection, and when only a minor one. */
 import { deepEqual, equal } from 'node:assert/strict';
 import { test } from 'node:test';
 import { Program } from '@godwit/testkit/program';

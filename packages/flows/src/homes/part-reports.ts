@@ -27,7 +27,7 @@ export class PartReports {
     return [...this.#byHome.values()].flatMap(({ parts }) => parts);
   }
 
-  /** The last reports of the homes that have stopped reporting. */
+  /** The last known state of each flow part whose home has been silent for {@link silenceMs}. */
   get missing(): PartReport[] {
     return this.all.filter(({ home }) => this.#isMissing(home));
   }

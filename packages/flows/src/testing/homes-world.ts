@@ -36,7 +36,7 @@ export class HomesWorld {
   readonly positions: Map<string, Position> = new Map();
   isDown = false;
   isStrict = true;
-  /** False starts homes without flows, as a server does where no part is stored or needed. */
+  /** Whether a starting home opens its flows. A real home does not if it has no flow to run. */
   opensFlows = true;
   dataId = 'original';
   formatMax: number = Infinity;
