@@ -1,8 +1,15 @@
 #!/bin/sh
 # The image's entry point. Without a command, it serves with the first configuration that exists.
 # The data's volume remembers the defaults with which it has begun. A configuration's own key wins.
-defaults=/var/lib/godwit/defaults
-use_defaults() { if [ -r $defaults ]; then export GODWIT_DEFAULTS="${GODWIT_DEFAULTS-$(cat $defaults)}"; fi; }
+defaults=${GODWIT_DEFAULTS_FILE:-/var/lib/godwit/defaults}
+note_defaults() { echo 0.8 > "$defaults"; }
+use_defaults() { if [ -r "$defaults" ]; then export GODWIT_DEFAULTS="${GODWIT_DEFAULTS-$(cat "$defaults")}"; fi; }
+# The Kubernetes manifest and the Compose files of a cluster name their own file. If its folder is missing, the
+# installation is new. If only the file is missing, the installation began when they all had the defaults 0.7.
+if [ -n "$GODWIT_DEFAULTS_FILE" ]; then
+  if [ "$1" = serve ] && mkdir -m 700 "${defaults%/*}" 2> /dev/null; then note_defaults; fi
+  [ -e "$defaults" ] || export GODWIT_DEFAULTS="${GODWIT_DEFAULTS-0.7}"
+fi
 use_defaults
 [ $# -eq 0 ] || exec godwit "$@"
 # Only a warning, because Compose mounts this folder even if it holds no configuration.
@@ -35,6 +42,6 @@ for file in /etc/godwit-compose/godwit.toml /etc/godwit/godwit.toml; do
 done
 # The broker reports a folder that this user cannot enter, instead of starting without its file.
 [ -x /etc/godwit ] || exec godwit serve --config $file
-if [ -w /var/lib/godwit ] && ! ls /var/lib/godwit | grep -qvx lost+found; then echo 0.8 > $defaults; fi
+if [ -w /var/lib/godwit ] && ! ls /var/lib/godwit | grep -qvx lost+found; then note_defaults; fi
 use_defaults
 exec godwit serve --host 0.0.0.0 --data-dir /var/lib/godwit

@@ -11,6 +11,10 @@ x-service: &service
 
 x-image: &image { context: ../.., dockerfile: distribution/Dockerfile }
 
+x-variables: &variables
+  GODWIT_CLUSTER_PEERS: a,b,c
+  GODWIT_DEFAULTS_FILE: /etc/godwit-nodes/defaults
+
 x-mounts:
   - &config ./machines.toml:/etc/godwit/godwit.toml:ro
   - &secrets secrets:/etc/godwit-nodes
@@ -30,21 +34,22 @@ services:
   secrets:
     build: *image
     entrypoint: [sh, -c]
-    command: ["cd /etc/godwit-nodes && { [ -s token ] || openssl rand -hex 24 > token; }"]
+    # A new cluster notes the recommended defaults, and keeps them through upgrades.
+    command: ["cd /etc/godwit-nodes && { [ -s token ] || { echo 0.8 > defaults && openssl rand -hex 24 > token; }; }"]
     volumes: [*secrets]
 
   a:
     <<: *machine
     command: [cluster, init, -c, /etc/godwit/godwit.toml, --keep-config, --token-file, /etc/godwit-nodes/join-token]
-    environment: { GODWIT__CLUSTER__NODE: a, GODWIT__CLUSTER__LINK: "a:1884", GODWIT_CLUSTER_PEERS: "a,b,c" }
+    environment: { <<: *variables, GODWIT__CLUSTER__NODE: a, GODWIT__CLUSTER__LINK: "a:1884" }
     volumes: [*config, *secrets, "a:/var/lib/godwit"]
   b:
     <<: *machine
-    environment: { GODWIT__CLUSTER__NODE: b, GODWIT__CLUSTER__LINK: "b:1884", GODWIT_CLUSTER_PEERS: "a,b,c" }
+    environment: { <<: *variables, GODWIT__CLUSTER__NODE: b, GODWIT__CLUSTER__LINK: "b:1884" }
     volumes: [*config, *secrets, "b:/var/lib/godwit"]
   c:
     <<: *machine
-    environment: { GODWIT__CLUSTER__NODE: c, GODWIT__CLUSTER__LINK: "c:1884", GODWIT_CLUSTER_PEERS: "a,b,c" }
+    environment: { <<: *variables, GODWIT__CLUSTER__NODE: c, GODWIT__CLUSTER__LINK: "c:1884" }
     volumes: [*config, *secrets, "c:/var/lib/godwit"]
 
   balancer:

@@ -8,8 +8,6 @@ metadata:
     app.kubernetes.io/instance: godwit
     app.kubernetes.io/version: 0.8.0
     app.kubernetes.io/managed-by: kubectl
-  annotations:
-    godwit/defaults: "0.8"
 data:
   godwit.toml: |
     [[listeners]]
@@ -92,8 +90,8 @@ spec:
             - --data-dir
             - /var/lib/godwit/data
           env:
-            - name: GODWIT_DEFAULTS
-              value: "0.8"
+            - name: GODWIT_DEFAULTS_FILE
+              value: /var/lib/godwit/data/defaults
             - name: GODWIT_HEARTBEAT_FILE
               value: /dev/shm/godwit-heartbeat
             - name: GODWIT_START_CLOSED

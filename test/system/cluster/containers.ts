@@ -76,9 +76,10 @@ async function readComposeFile(file: string): Promise<Deployment> {
   const { services } = JSON.parse(
     await shell.run(compose, '-f', file, 'config', '--format', 'json'),
   );
+  const imageEntry = ['sh', join(root, 'distribution/entrypoint.sh')];
   const container = (hostName: string): Container => {
     const { build, entrypoint, command, environment: env = {} } = services[hostName];
-    return { hostName, env, command: [...(entrypoint ?? (build ? ['godwit'] : [])), ...command] };
+    return { hostName, env, command: [...(entrypoint ?? (build ? imageEntry : [])), ...command] };
   };
   const files = filesIn(shell.folder, '/etc/godwit');
   const config = files[`/etc/godwit/${file === 'compose.yaml' ? 'godwit' : 'machines'}.toml`];
