@@ -22,7 +22,7 @@ const linesMax: Readonly<Record<string, number>> = {
   flows: 14_450,
   protocol: 4_050,
   runtime: 1_300,
-  server: 29_200,
+  server: 29_250,
   simulator: 6_450,
   storage: 900,
   'storage-local': 9_400,
@@ -33,7 +33,7 @@ const linesMax: Readonly<Record<string, number>> = {
 };
 
 /** What a user has to learn. Each action of a command, such as `ctl kick`, counts as a command. */
-const surfaceMax: Readonly<Record<string, number>> = { keys: 359, routes: 127, commands: 127 };
+const surfaceMax: Readonly<Record<string, number>> = { keys: 360, routes: 127, commands: 127 };
 
 /** A ceiling follows its package down, so that removed code leaves no room for unnoticed growth. */
 const spareLinesMax = 300;

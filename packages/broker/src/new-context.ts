@@ -104,6 +104,7 @@ export interface BrokerParts {
   readonly queued: QueueTotal;
   readonly queueGate: QueueGate;
   readonly queueFullPolicy: QueueFullPolicy;
+  readonly workerSilenceSeconds: number;
   readonly queueQos0: boolean;
   readonly publishRatePolicy: PublishRatePolicy;
   readonly unavailablePolicy: UnavailablePolicy;
@@ -181,6 +182,7 @@ export function newContext(options: BrokerOptions): BrokerParts {
     ),
     load,
     ...policiesOf(options),
+    workerSilenceSeconds: workerSilenceOf(options),
     durability: null,
     homes: null,
     feeds: null,
@@ -335,6 +337,12 @@ function policiesOf(
   checkOneOf('unavailablePolicy', unavailablePolicy, unavailablePolicies);
   checkOneOf('queueQos0', queueQos0, [true, false]);
   return { queueFullPolicy, queueQos0, publishRatePolicy, sessionTakeover, unavailablePolicy };
+}
+
+function workerSilenceOf({ workerSilenceSeconds = 5 }: BrokerOptions): number {
+  if (Number.isInteger(workerSilenceSeconds) && workerSilenceSeconds >= 1)
+    return workerSilenceSeconds;
+  throw new RangeError('workerSilenceSeconds: expected a whole number of at least 1');
 }
 
 function checkOneOf<Name>(option: string, name: Name, names: readonly Name[]): void {

@@ -116,7 +116,8 @@ export class GroupBacklog implements Backlog {
   }
 
   addWorker(session: Session): void {
-    session.window ??= new WorkerWindow(this.#context.clock);
+    const { clock, workerSilenceSeconds } = this.#context;
+    session.window ??= new WorkerWindow(clock, workerSilenceSeconds);
     session.window.backlogs.add(this);
   }
 

@@ -32,6 +32,11 @@ export interface BrokerOptions {
   /** Which member of a shared subscription gets a message; 'round-robin' by default. */
   readonly sharedStrategy?: SharedStrategyName;
   /**
+   * A worker of a balanced group that acknowledges nothing for this long gets twice as many
+   * messages, because it may be waiting for a full batch. Default: 5.
+   */
+  readonly workerSilenceSeconds?: number | undefined;
+  /**
    * Validates payloads that are declared as UTF-8. An invalid message is dropped, and its publisher
    * gets 0x99. Off by default, because it scans each such payload.
    */

@@ -17,6 +17,7 @@ const optionNames = Object.keys({
   limits: true,
   features: true,
   sharedStrategy: true,
+  workerSilenceSeconds: true,
   checkPayloadFormat: true,
   queueFullPolicy: true,
   queueQos0: true,

@@ -9,7 +9,7 @@ async function heldAfter(
   ...phases: [jobMs: number, seconds: number][]
 ): Promise<number> {
   const clock = new VirtualClock();
-  const window = new WorkerWindow(clock);
+  const window = new WorkerWindow(clock, 600);
   let [load, running, jobMs] = [0, 0, 0];
   const fill = (): void => {
     while (load < Math.min(window.limit, 1024)) {

@@ -1,7 +1,8 @@
 /**
  * How many messages a member of a balanced group may hold. The window times one round of
  * acknowledgements after another. It grows while more messages do not make a round longer, as with a
- * worker that does jobs in parallel, and shrinks when they only wait.
+ * worker that does jobs in parallel, and shrinks when they only wait. A worker that stays silent with
+ * a full window may be waiting for a full batch, so its window doubles until it answers.
  */
 import type { DatelessClock } from '@godwit/runtime';
 import type { StoredDelivery } from './delivery.ts';
@@ -39,8 +40,14 @@ export class WorkerWindow {
   /** The backlogs that wait for this worker. The backlog that it has served last comes last. */
   readonly backlogs: Set<{ wake(): void }> = new Set();
   readonly #clock: DatelessClock;
+  readonly #silenceSecondsMax: number;
   /** The limit that the rounds have shown. */
   #limit = firstLimit;
+  /** The messages that the worker needs before it acknowledges any, as far as is known. */
+  #batchSize = 0;
+  /** The messages that it has acknowledged since `#batchSize` was doubled; null once that is settled. */
+  #batchAcknowledged: number | null = null;
+  #silentSeconds = 0;
   #acknowledgedThisSecond = 0;
   #acknowledgedLately = 0;
   /** The messages that the worker had when the round began; 0 between rounds. */
@@ -53,8 +60,9 @@ export class WorkerWindow {
   /** The newest unbroken run of one group's messages in the session, by the queue's `added`. */
   readonly #run = { groupFilter: '', start: 0, end: 0 };
 
-  constructor(clock: DatelessClock) {
+  constructor(clock: DatelessClock, silenceSecondsMax: number) {
     this.#clock = clock;
+    this.#silenceSecondsMax = silenceSecondsMax;
   }
 
   /**
@@ -62,7 +70,7 @@ export class WorkerWindow {
    * so a worker may always hold what it has lately done in a second.
    */
   get limit(): number {
-    return Math.max(this.#limit, this.perSecond);
+    return Math.max(this.#limit, this.#batchSize, this.perSecond);
   }
 
   /** The messages that the worker has lately acknowledged in a second. */
@@ -120,6 +128,8 @@ export class WorkerWindow {
     for (const { lender, delivery } of this.loans.values()) lender.recall(delivery);
     this.loans.clear();
     this.#limit = firstLimit;
+    this.#batchSize = 0;
+    this.#silentSeconds = 0;
     this.offlineSeconds = 0;
     this.#roundMessages = 0;
     this.#peakLoad = 0;
@@ -131,12 +141,28 @@ export class WorkerWindow {
 
   /** Call this once a second. An idle worker keeps its rate, because it had no chance to show it. */
   sample(isConnected: boolean, load: number): void {
+    this.#followBatches(load);
     const kept = load === 0 ? this.#acknowledgedLately : this.#acknowledgedLately >> 2;
     this.#acknowledgedLately = Math.max(kept, this.#acknowledgedThisSecond);
     this.#acknowledgedThisSecond = 0;
     if (!isConnected) this.offlineSeconds += 1;
     if (load === 0) this.#roundMessages = 0;
     if (this.#roundMessages > 0) this.#shrinkIfLate(this.#clock.monotonicMs() - this.#roundSinceMs);
+  }
+
+  #followBatches(load: number): void {
+    const acknowledged = this.#acknowledgedThisSecond;
+    // A batch may straddle two samples. A worker that was only slow acknowledges little in them.
+    if (this.#batchAcknowledged === 0) this.#batchAcknowledged = acknowledged;
+    else if (this.#batchAcknowledged !== null) {
+      this.#batchSize = Math.min(this.#batchSize, this.#batchAcknowledged + acknowledged);
+      this.#batchAcknowledged = null;
+    }
+    this.#silentSeconds = acknowledged === 0 && load >= this.limit ? this.#silentSeconds + 1 : 0;
+    if (this.#silentSeconds < this.#silenceSecondsMax) return;
+    this.#batchSize = 2 * this.limit;
+    this.#batchAcknowledged = 0;
+    this.#silentSeconds = 0;
   }
 
   get #roundMsMax(): number {

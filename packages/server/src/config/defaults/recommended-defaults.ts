@@ -91,6 +91,12 @@ export const recommendations: readonly Row[] = [
     since: '0.8',
     reason: 'Devices then work again by themselves after a wrong rule has been corrected.',
   },
+  {
+    key: 'delivery.workerSilenceSeconds',
+    value: 600,
+    since: '0.8',
+    reason: 'A worker with long jobs then holds only a few, and the others get the rest.',
+  },
 ];
 
 /**

@@ -45,6 +45,7 @@ export const logKeys: Keys<LogConfig> = {
 
 export interface DeliveryConfig {
   readonly sharedStrategy: SharedStrategyName;
+  readonly workerSilenceSeconds?: number | undefined;
   readonly queueFullPolicy: QueueFullPolicy;
   readonly queueQos0?: boolean | undefined;
   readonly strictOrder?: boolean | undefined;
@@ -60,6 +61,13 @@ export const deliveryKeys: Keys<DeliveryConfig> = {
       'Which member of a shared subscription gets a message: each in turn, the one with the ' +
       'fewest unacknowledged and queued messages, one fixed member per publisher, or one fixed ' +
       'member per topic. With `balanced`, a message waits for the group until a member is ready for it.',
+  },
+  workerSilenceSeconds: {
+    type: integer(1, 31_536_000),
+    help:
+      'With `balanced`, a worker that acknowledges nothing for this long gets twice as many ' +
+      'messages, because it may be waiting for a full batch. Set it above your longest job, or ' +
+      'low if workers acknowledge only full batches. Default: 5.',
   },
   queueFullPolicy: {
     type: oneOf(queueFullPolicies),

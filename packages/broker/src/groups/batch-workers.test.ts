@@ -1,0 +1,95 @@
+/** A worker that acknowledges only full batches gets them, although it starts with four messages. */
+import { deepEqual, equal, ok, throws } from 'node:assert/strict';
+import { test } from 'node:test';
+import { PacketType, type PublishPacket } from '@godwit/protocol';
+import type { RawClient } from '@godwit/testkit';
+import { Broker } from '../broker.ts';
+import { numbers } from '../testing/mesh-clients.ts';
+import { textOf } from '../testing/test-broker.ts';
+import { sorted, Workshop } from '../testing/workshop.ts';
+
+const wide = { receiveMaximum: 1000 };
+
+/** Acknowledges this many full batches. @returns their payloads, and the time that they took */
+async function doBatches(shop: Workshop, worker: RawClient, size: number, count: number) {
+  const held: PublishPacket[] = [];
+  const texts: string[] = [];
+  let steps = 0;
+  for (; texts.length < size * count; steps += 1) {
+    ok(steps < 200, `the worker has done ${texts.length}, and holds ${held.length}`);
+    held.push(...(await shop.hold(worker, 0.25)));
+    if (held.length < size) continue;
+    for (const packet of held.splice(0, size)) {
+      texts.push(textOf(packet));
+      if (packet.qos === 1) worker.send(answer(PacketType.puback, packet));
+      else worker.send(answer(PacketType.pubrec, packet));
+      if (packet.qos === 2) worker.send(answer(PacketType.pubcomp, packet));
+    }
+  }
+  return { texts: sorted(texts), seconds: steps / 4 };
+}
+
+const answer = (type, { packetId }: PublishPacket) => ({ type, packetId, reasonCode: 0 });
+
+for (const home of ['a', 'b'])
+  for (const [session, sessionExpiryInterval] of Object.entries({ stored: 3600, passing: 0 }))
+    for (const [size, qos] of [
+      [10, 1],
+      [10, 2],
+      [100, 1],
+    ] as const) {
+      test(`batches of ${size} with QoS ${qos} reach a ${session} session on home ${home}`, async () => {
+        const shop = await Workshop.open();
+        const worker = await shop.worker('batches', home, { ...wide, sessionExpiryInterval }, qos);
+        await shop.send(3 * size, { qos });
+        deepEqual((await doBatches(shop, worker, size, 3)).texts, numbers(3 * size));
+      });
+    }
+
+test('a worker waits only for its first batch, also if the next one fills slowly', async () => {
+  const shop = await Workshop.open();
+  const worker = await shop.worker('batches', 'a', wide);
+  await shop.send(20);
+  ok((await doBatches(shop, worker, 20, 1)).seconds > 10);
+  await shop.send(25, {}, 20);
+  equal((await shop.hold(worker, 60)).length, 5);
+  await shop.send(40, {}, 25);
+  equal((await shop.hold(worker, 0.25)).length, 15);
+});
+
+test('a worker that was only slow gets no more until it has caught up', async () => {
+  const shop = await Workshop.open();
+  const worker = await shop.worker('slow', 'a', wide);
+  await shop.send(100);
+  const held = await shop.hold(worker, 12);
+  equal(held.length, 16);
+  let gotMore = 0;
+  for (const packet of held.slice(0, 10)) {
+    worker.send(answer(PacketType.puback, packet));
+    gotMore += (await shop.hold(worker, 3)).length;
+  }
+  equal(gotMore, 1);
+});
+
+test('a new connection starts with four messages again', async () => {
+  const shop = await Workshop.open();
+  const inMemory = { ...wide, sessionExpiryInterval: 0 };
+  const worker = await shop.worker('batches', 'a', wide);
+  await shop.worker('keeper', 'a', { ...inMemory, receiveMaximum: 1 });
+  await shop.send(100);
+  await doBatches(shop, worker, 20, 1);
+  await shop.hold(worker, 3);
+  worker.stream.destroy();
+  await shop.world.clock.advance(40_000);
+  equal((await shop.hold(await shop.connect('batches', 'a', wide), 2)).length, 4);
+});
+
+test('a worker with long jobs holds four for as long as the option says', async () => {
+  const shop = await Workshop.open({ workerSilenceSeconds: 30 });
+  const worker = await shop.worker('slow', 'a', wide);
+  await shop.send(100);
+  equal((await shop.hold(worker, 29)).length, 4);
+  equal((await shop.hold(worker, 3)).length, 4);
+  for (const workerSilenceSeconds of [0, 1.5])
+    throws(() => new Broker({ workerSilenceSeconds }), /workerSilenceSeconds: expected a whole/);
+});
