@@ -205,3 +205,23 @@ test('explain says that a queue refuses QoS 0', async () => {
   match((await ask('$queue/q')).why, /refuses workers with QoS 0/);
   match((await ask('$queue/none')).why, /names no stream or queue/);
 });
+
+test('explain says that a forbidden subscription is only suspended', async () => {
+  const client = {
+    ...{ clientId: 'ada', username: 'ada', protocolVersion: 5, remoteAddress: '127.0.0.1' },
+    ...{ remotePort: 0, password: undefined, cleanStart: true, userProperties: [] },
+  } as const;
+  for (const missingRight of ['wait', 'refuse']) {
+    await using site = await AccessSite.start(
+      `[acl]\nstore = true\nmissingRight = "${missingRight}"`,
+    );
+    await site.addUser('ada', { rules: [{ allow: 'subscribe', topics: 'own' }] });
+    const isSuspended = async (question: 'publish' | 'subscribe', topic: string) => {
+      const { why } = await site.server.explain({ question, topic, qos: 0, retain: false, client });
+      return why.includes('the SUBSCRIBE succeeds, but stays suspended');
+    };
+    equal(await isSuspended('subscribe', 'other'), missingRight === 'wait');
+    for (const filter of ['own', 'a/#/b']) equal(await isSuspended('subscribe', filter), false);
+    equal(await isSuspended('publish', 'other'), false);
+  }
+});

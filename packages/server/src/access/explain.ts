@@ -133,7 +133,12 @@ async function explainAt(
   const unbound = inUse.hasRules ? 'the rules bind only stored users' : 'there are no rules';
   const request = { ...asked, broker, mountPoint, acl, unbound };
   if (asked.isRefusal) return explainRefusal(request);
-  if (asked.question === 'subscribe') return explainSubscribe(request);
+  if (asked.question === 'subscribe') {
+    const answer = await explainSubscribe(request);
+    return answer.rulePlace !== undefined && !answer.isAllowed && security.suspends('subscription')
+      ? suspended(answer)
+      : answer;
+  }
   return asked.question === 'publish' ? explainPublish(request) : explainReceive(request);
 }
 
@@ -281,6 +286,11 @@ function byRule(request: Request, meant: string, decision: AclDecision | undefin
 function allowed(detail: string, qosMax: AclDecision['qosMax']): Explanation {
   const why = `allowed: ${detail}`;
   return { isAllowed: true, reasonCode: 0, why, detail, rule: null, qosMax, steps: [] };
+}
+
+function suspended(refusal: Explanation): Explanation {
+  const note = '; the SUBSCRIBE succeeds, but stays suspended (acl.missingRight = "wait")';
+  return { ...refusal, why: refusal.why + note, detail: refusal.detail + note };
 }
 
 function refused(reasonCode: number, cause?: string): Explanation {
