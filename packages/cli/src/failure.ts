@@ -44,7 +44,8 @@ function mqttText(error: MqttError, explained?: string): string {
   // The message of a refused subscription has the server's reason already.
   const isSaid = reasonString === undefined || code === 'subscribe-refused';
   const said = isSaid ? '' : `; it says ${JSON.stringify(reasonString)}`;
-  return `${message}${cause ? `: ${explained ?? text(cause)}` : ''}${said}`;
+  const why = cause ? `: ${explained ?? text(cause)}` : '';
+  return `${message}${message.endsWith(why) ? '' : why}${said}`;
 }
 
 /** A service that kept trying would take the port as soon as its owner restarts. */

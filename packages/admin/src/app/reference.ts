@@ -56,7 +56,8 @@ Changes with a login's cookie must come from the listener's own pages, so a prox
 Alarms, refusals and login verdicts have [codes](codes.md). Let scripts test those, and not the sentences.
 
 Percent-encode names in a path. URLs drop the names \`.\` and \`..\`, so write them as \`@.\` and \`@..\`. Behind a proxy
-that decodes \`%2F\`, write a name as \`@name=\` followed by its UTF-8 bytes in base64url.
+that decodes \`%2F\`, write a name as \`@name=\` followed by its UTF-8 bytes in base64url. In a query, a bare \`+\` is a space, so
+write the wildcards of a filter as \`%2B\` and \`%23\`.
 
 Lists come in pages. With \`offset\`, each page walks the list from its start. To read a long list, ask
 with \`cursor=start\`, then repeat the request with each answer's \`cursor\` until that is null. A cursor

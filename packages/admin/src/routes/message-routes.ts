@@ -213,7 +213,7 @@ export const messageRoutes = [
         .optional()
         .describe('The payload as text. Give either this or `payloadBase64`.'),
       payloadBase64: z.base64().optional(),
-      qos: z.union([z.literal(0), z.literal(1), z.literal(2)]).default(0),
+      qos: z.literal([0, 1, 2]).default(0),
       retain: z.boolean().default(false),
       properties: messageProperties.optional(),
     }),

@@ -184,11 +184,12 @@ function faultsOf(issue: z.core.$ZodIssue, given: object, hiddenSteps = 0): Sche
   }
   const node = nodeAt(path);
   const expected = node === undefined ? issue.message : `expected ${expectation(node)}`;
-  const found = node?.secret === true ? hidden : shown(valueAt(given, path));
+  const value = valueAt(given, path);
+  const found = node?.secret === true ? hidden : shown(value);
   const plural = `${path.at(-1)}s`;
-  const hasPlural =
-    Array.isArray(valueAt(given, path)) && nodeAt(path.slice(0, -1))?.properties?.[plural];
-  const hint = hasPlural ? `; did you mean ${plural}?` : '';
+  const hasPlural = Array.isArray(value) && nodeAt(path.slice(0, -1))?.properties?.[plural];
+  const lacksQuotes = typeof value === 'number' && node?.enum?.includes(`${value}`);
+  const hint = hasPlural ? `; did you mean ${plural}?` : lacksQuotes ? '; put it in quotes' : '';
   const message = `${shownPath.join('.')} is ${found}; ${expected}${hint}`;
   return [{ path, message }];
 }

@@ -76,7 +76,11 @@ test('the variable of the image gives the key its value, and is named as the sou
 });
 
 test('a wrong value or a wrong place is named', async () => {
-  await rejects(read('defaults = 0.6'), /a\.toml:1: defaults is 0\.6; expected "0\.6"/);
+  await rejects(
+    read('defaults = 0.6'),
+    /a\.toml:1: defaults is 0\.6; expected "0\.6".*; put it in quotes/,
+  );
+  await rejects(read('defaults = 0.5'), /"0\.8"$/);
   await rejects(read('', { GODWIT_DEFAULTS: '0.9' }), /GODWIT_DEFAULTS: defaults is "0\.9"/);
   await rejects(read('defaults = "0.6"\nauth = 1\nauthenticators = [2]'), /auth is 1; expected/);
   await rejects(read('[auth]\ndefaults = "0.6"'), /auth\.defaults; .*above the first table/);
