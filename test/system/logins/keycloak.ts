@@ -141,10 +141,12 @@ async function takeRoleAway(site: Site, url: string): Promise<void> {
   equal(await end, 0xa0);
 }
 
+/** @param missingRight the broker's value of `acl.missingRight` */
 async function followGuide(
   site: Site,
   url: string,
   adminUrl: string,
+  missingRight: 'refuse' | 'wait',
   ...login: string[]
 ): Promise<void> {
   const ctl = (...args: string[]): Promise<string> =>
@@ -157,19 +159,31 @@ async function followGuide(
   await takeRoleAway(site, url);
   const signIn = (clientId: string) =>
     site.connectTo(url, { clientId, username: 'eve', password: 'secret' });
+  const suspended = (count: number) =>
+    eventually(async () =>
+      equal((await ctl('subscriptions')).split('(suspended)').length - 1, count),
+    );
+  const waits = missingRight === 'wait';
   for (const [table, command] of [
     ['mqtt_acl', 'recheck eve'],
     ['mqtt_user', 'reload'],
   ]) {
     const clients = await Promise.all(Array.from({ length: 12 }, (_, at) => signIn(`phone-${at}`)));
     const ends = Promise.all(clients.map(endOf));
-    for (const one of clients) await rejects(one.subscribeAsync('meters/7/#'));
+    const subscribe = (one: MqttClient) => one.subscribeAsync('meters/7/#');
+    for (const one of clients) await (waits ? subscribe(one) : rejects(subscribe(one)));
+    await suspended(waits ? 12 : 0);
     await database.sql("insert into mqtt_acl values ('eve', 'allow', 'subscribe', 'meters/7/#')");
-    for (const one of clients) await one.subscribeAsync('meters/7/#');
+    if (waits) await ctl('recheck', 'eve');
+    else for (const one of clients) await subscribe(one);
+    await suspended(0);
     await database.sql(`delete from ${table}`);
     await ctl(...command.split(' '));
-    // A client that has only lost a subscription may return, so it gets no reason code.
-    deepEqual(await ends, Array(12).fill(table === 'mqtt_user' ? 0x87 : undefined));
+    if (waits && table === 'mqtt_acl') {
+      await suspended(12);
+      ok(clients.every(one => one.connected));
+      for (const one of clients) await one.endAsync();
+    } else deepEqual(await ends, Array(12).fill(0x87));
   }
   await rejects(signIn('phone-0'), { code: 0x86 });
 }
@@ -195,7 +209,14 @@ test('on a broker from godwit setup', async t => {
   await eventually(() => accepts(port));
   await eventually(async () => match(server.output, /no rule binds clients whose token/));
   site.write('godwit.toml', text.replace(/^store = "users"/m, 'store = true'));
-  await followGuide(site, `mqtt://127.0.0.1:${port}`, `http://127.0.0.1:${admin}`, '--user', 'ada');
+  await followGuide(
+    site,
+    `mqtt://127.0.0.1:${port}`,
+    `http://127.0.0.1:${admin}`,
+    'wait',
+    '--user',
+    'ada',
+  );
 });
 
 test('in a cluster with three homes', async t => {
@@ -212,5 +233,5 @@ test('in a cluster with three homes', async t => {
   const [url, adminUrl] = [await urlOf(/^Clients:/), await urlOf(/^Dashboard:/)];
   for (const file of globSync(`${folder}/**/*.toml`))
     appendFileSync(file, `\n${authenticators}\n[acl]\nstore = true\n`);
-  await followGuide(site, url, adminUrl);
+  await followGuide(site, url, adminUrl, 'refuse');
 });
