@@ -256,6 +256,18 @@ for (const [home, disk] of [
       deepEqual([broker.metrics.subscriptions, broker.inspector.miscounts()], [0, []]);
     });
 
+    test('a worker that joins and leaves twice has one former membership', async () => {
+      const shop = await open();
+      const worker = await shop.worker('restless', home);
+      await shop.leave(worker);
+      await worker.expect(PacketType.unsuback);
+      await subscribe(worker, jobsFilter, { qos: 1 });
+      await shop.leave(worker);
+      const { inspector } = shop.world.brokers.get(home)!;
+      equal([...inspector.members(formerFilterOf(jobsFilter))!].length, 1);
+      deepEqual(inspector.miscounts(), []);
+    });
+
     test('a clean start of the last member ends the backlog at once', async () => {
       const shop = await open();
       (await shop.worker('only', home)).stream.destroy();

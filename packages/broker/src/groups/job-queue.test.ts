@@ -4,10 +4,11 @@ import { test } from 'node:test';
 import { PacketType, ReasonCode } from '@godwit/protocol';
 import { readArchive } from '../archive/archive-reader.ts';
 import { ArchiveWriter } from '../archive/archive-writer.ts';
+import { Durability } from '../durable/durability.ts';
 import { HandEngine } from '../testing/hand-engine.ts';
 import { numbers, published } from '../testing/mesh-clients.ts';
 import { publishOf, subscribe, textOf } from '../testing/test-broker.ts';
-import { sorted, Workshop } from '../testing/workshop.ts';
+import { jobsFilter, sorted, Workshop } from '../testing/workshop.ts';
 
 const inMemory = { sessionExpiryInterval: 0 };
 
@@ -282,6 +283,22 @@ test('until a cluster allows the data format, the workers have their own queues'
   await shop.send(12, {}, 6);
   deepEqual(await shop.work(worker), numbers(12).slice(6));
   formatMax = 9;
+  deepEqual(await shop.work(worker), numbers(6));
+});
+
+test('a record that a full disk refuses leaves nothing behind', async t => {
+  const shop = await Workshop.open();
+  const engine = shop.world.engines.get('a')!;
+  const worker = await shop.connect('worker', 'a', inMemory);
+  const begun = t.mock.method(Durability.prototype, 'begin').mock;
+  const ended = t.mock.method(Durability.prototype, 'end').mock;
+  engine.setFull(true);
+  await subscribe(worker, jobsFilter, { qos: 1 });
+  await shop.world.clock.advance(3500);
+  ok(begun.callCount() > 1);
+  equal(ended.callCount(), begun.callCount());
+  engine.setFull(false);
+  await shop.send(6);
   deepEqual(await shop.work(worker), numbers(6));
 });
 
