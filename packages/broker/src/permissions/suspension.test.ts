@@ -239,6 +239,24 @@ test('a slow, older answer does not resume a subscription', async () => {
   deepEqual(await texts(client), []);
 });
 
+test('an older refusal suspends a subscription while a newer question is still open', async () => {
+  const [older, newer] = [Promise.withResolvers<boolean>(), Promise.withResolvers<boolean>()];
+  const answers = [true, older.promise, newer.promise];
+  const world = testBroker({
+    hooks: { authorizeSubscribe: () => answers.shift()!, waitsForRight: () => true },
+  });
+  const client = await world.connected();
+  await subscribe(client, 'a');
+  const questions = [world.broker.reauthorize(), world.broker.reauthorize()];
+  older.resolve(false);
+  await questions[0];
+  await send(world, 'a', 'secret');
+  newer.resolve(true);
+  await questions[1];
+  await send(world, 'a', 'allowed');
+  deepEqual(await texts(client), ['allowed']);
+});
+
 test('an export keeps a subscription suspended, and a broker without rules resumes it', async () => {
   const { world } = await setUp(false);
   await world.lasting({}, 'a');
