@@ -6,6 +6,7 @@ import type { RawClient } from '@godwit/testkit';
 import { numbers, published, textsAt } from '../testing/mesh-clients.ts';
 import { meshWorld } from '../testing/mesh-world.ts';
 import { arrivedAt, subscribe, textOf } from '../testing/test-broker.ts';
+import { sorted, Workshop } from '../testing/workshop.ts';
 
 const filter = '$share/workers/jobs';
 
@@ -78,3 +79,26 @@ test('a short break of the link repeats no job', async () => {
   await world.clock.advance(10_000);
   deepEqual([await textsAt(busy), await textsAt(worker)], [numbers(6), []]);
 });
+
+for (const sessionExpiryInterval of [3600, 0]) {
+  test(`a QoS 2 job that a balanced group gave to a session with the expiry ${sessionExpiryInterval} goes to no second worker`, async () => {
+    const shop = await Workshop.open();
+    const { world } = shop;
+    // Home a addresses the worker with more room, but home b chooses anew.
+    await shop.worker('plain', 'b', { sessionExpiryInterval: 0, receiveMaximum: 10 });
+    const exact = await shop.worker('exact', 'b', { sessionExpiryInterval, receiveMaximum: 1 }, 2);
+    await world.clock.advance(100);
+    await shop.send(2, { qos: 2 });
+    const held = (await shop.hold(exact, 0.01)).map(textOf);
+    equal(held.length, 1);
+    const other = await shop.worker('other', 'a', { sessionExpiryInterval: 0 });
+    world.crash('b');
+    await world.heal();
+    const done = await shop.work(other, 6);
+    deepEqual(
+      done.filter(text => held.includes(text)),
+      [],
+    );
+    if (sessionExpiryInterval > 0) deepEqual(sorted([...held, ...done]), numbers(2));
+  });
+}

@@ -74,6 +74,11 @@ export class SharedGroup implements GroupState {
     return this.#keepsStored;
   }
 
+  /** Whether a home may give a message to a QoS 2 member, although its sender has chosen another. */
+  get mayDeliverWithQos2(): boolean {
+    return this.#strategy instanceof Balanced && this.members.some(({ qos }) => qos === 2);
+  }
+
   /**
    * Gives `message` to one member. It prefers a member that keeps up, then a connected member that
    * can queue it, then an offline member that can queue it.

@@ -199,7 +199,11 @@ export class RemoteInterest {
    * @returns the copy's number; undefined if no copy is kept
    */
   keep(message: Message, filter: string): number | undefined {
-    return this.#inMemory.has(filter) ? this.#copies.keep(this.#peer, message, filter) : undefined;
+    if (!this.#inMemory.has(filter)) return undefined;
+    const group = this.#context.router.groups.get(filter);
+    // A copy could repeat a QoS 2 delivery, and a message that the peer stores is safe without one.
+    if (message.qos === 2 && (group?.keepsStored || group?.mayDeliverWithQos2)) return undefined;
+    return this.#copies.keep(this.#peer, message, filter);
   }
 
   keepsStored(filter: string): boolean {
