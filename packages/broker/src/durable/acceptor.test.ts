@@ -79,3 +79,18 @@ test('storage latency is measured for a retained QoS 1 message without subscribe
   const { count, sum } = broker.latencies.storage;
   assert.deepEqual({ count, sum }, { count: 1, sum: 0.25 });
 });
+
+for (const autosaves of [false, true]) {
+  test(`a retained QoS 0 message may ${autosaves ? '' : 'not '}stay in memory ${autosaves ? 'with' : 'without'} autosave`, async t => {
+    const engine = new HandEngine(true);
+    Object.assign(engine.accepts, { autosaves });
+    const { broker, connected, settle } = testBroker({ engine });
+    await broker.start();
+    const publisher = await connected();
+    const offer = t.mock.method(engine.accepts, 'offer');
+    publisher.send(publishOf('a', 'one', { qos: 0, retain: true }));
+    await settle();
+    const [canWait, canBuffer] = offer.mock.calls[0].arguments.slice(4);
+    assert.deepEqual([canWait, canBuffer], [true, autosaves]);
+  });
+}

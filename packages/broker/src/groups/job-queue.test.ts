@@ -302,6 +302,15 @@ test('a record that a full disk refuses leaves nothing behind', async t => {
   deepEqual(await shop.work(worker), numbers(6));
 });
 
+test('a former membership that has ended does not return with a restart', async () => {
+  const shop = await Workshop.open();
+  await shop.leave(await shop.worker('leaving', 'a'));
+  await shop.world.clock.advance(62_000);
+  shop.sync();
+  const { subscriptions } = shop.world.engines.get('a')!;
+  deepEqual([...subscriptions.values.keys()], []);
+});
+
 test('the record of a group that has ended is removed', async () => {
   const shop = await withBacklog();
   const { sessions, accepts } = shop.world.engines.get('a')!;
