@@ -3,7 +3,9 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { PacketType } from '@godwit/protocol';
 import { type DurableWorld, durableWorld } from '../testing/durable-world.ts';
+import { HandEngine } from '../testing/hand-engine.ts';
 import { arrivedAt, textOf } from '../testing/test-broker.ts';
+import { WillStore } from './will-store.ts';
 
 function sensor(world: DurableWorld, text: string, willDelayInterval = 0) {
   const will = { topic: 'alarm', payload: Buffer.from(text), qos: 1, retain: false } as const;
@@ -83,3 +85,18 @@ test('a will that found the disk full is stored when there is room', async () =>
   await world.sync();
   assert.deepEqual(await alarms(await world.crash()), ['gone']);
 });
+
+for (const autosaves of [false, true]) {
+  test(`waiting for a will's record ${autosaves ? 'ends the delay of autosave' : 'writes it only once'}`, async t => {
+    const engine = new HandEngine(true);
+    Object.assign(engine.accepts, { autosaves });
+    const store = new WillStore(engine);
+    const put = t.mock.method(engine.wills, 'put');
+    const id = store.add('sensor');
+    const will = { topic: 'alarm', payload: Buffer.from('gone'), qos: 1, retain: false } as const;
+    const origin = { id, session: 0, account: '' };
+    store.put({ clientId: 'sensor', dueAtMs: 0, will, origin }, true);
+    assert.ok(await store.saved(id));
+    assert.equal(put.mock.callCount(), autosaves ? 2 : 1);
+  });
+}
