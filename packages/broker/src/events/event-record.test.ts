@@ -26,6 +26,18 @@ for (const [title, cause, addressOf] of [
   });
 }
 
+for (const kind of ['publish', 'drop'] as const) {
+  test(`one client's flood of the kind ${kind} is counted, and hides no other client`, () => {
+    const log = newLog();
+    const add = (clientId: string) =>
+      log.add(kind, 'not_authorized', { clientId, remoteAddress: '192.0.2.1' }, 't');
+    for (let at = 0; at < 3000; at += 1) add('flood');
+    add('pump');
+    const counts = Object.fromEntries(log.list().map(one => [one.clientId, one.count]));
+    deepEqual(counts, { flood: 3000, pump: 1 });
+  });
+}
+
 test('ordinary visits cause no write, are not stored, and evict no lost connection', () => {
   const record = new EventRecord();
   const log = new DepartureLog(record);

@@ -24,6 +24,7 @@ const mistakes: readonly [keys: readonly string[], message: RegExp][] = [
   ],
   [[`storage.url=${url}`, 'storage.cert=a.pem'], /storage\.cert needs storage\.key/],
   [[`storage.url=${url}`, 'storage.key=a.pem'], /storage\.key needs storage\.cert/],
+  [[`storage.url=${url}`, 'storage.autosaveSeconds=60'], /autosaveSeconds is for a single broker/],
   [['storage.passwordFile=secret'], /storage\.passwordFile needs storage\.url/],
   [[`storage.dataDir=${url}`], /is a URL, not a folder; for a database, set storage\.url/],
 ];
