@@ -9,7 +9,7 @@ test("the alarm for paused publishers leaves out the pauses for a tenant's rate"
     const samples = [{ bounds: { publishersPaused: 5, publishersPausedTenant } }];
     return alarmsOf(system, { samples } as never)
       .filter(({ code }) => code === 'limit-hit')
-      .map(({ facts }) => [facts.counter, facts.count]);
+      .map(({ facts }) => [facts?.counter, facts?.count]);
   };
   deepEqual([countsWith(3), countsWith(5)], [[['publishersPaused', 2]], []]);
 });

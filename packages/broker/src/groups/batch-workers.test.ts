@@ -29,7 +29,11 @@ async function doBatches(shop: Workshop, worker: RawClient, size: number, count:
   return { texts: sorted(texts), seconds: steps / 4 };
 }
 
-const answer = (type, { packetId }: PublishPacket) => ({ type, packetId, reasonCode: 0 });
+const answer = <Type>(type: Type, { packetId }: PublishPacket) => ({
+  type,
+  packetId,
+  reasonCode: 0,
+});
 
 for (const home of ['a', 'b'])
   for (const [session, sessionExpiryInterval] of Object.entries({ stored: 3600, passing: 0 }))

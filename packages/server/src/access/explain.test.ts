@@ -208,8 +208,14 @@ test('explain says that a queue refuses QoS 0', async () => {
 
 test('explain says that a forbidden subscription is only suspended', async () => {
   const client = {
-    ...{ clientId: 'ada', username: 'ada', protocolVersion: 5, remoteAddress: '127.0.0.1' },
-    ...{ remotePort: 0, password: undefined, cleanStart: true, userProperties: [] },
+    clientId: 'ada',
+    username: 'ada',
+    password: undefined,
+    protocolVersion: 5,
+    remoteAddress: '127.0.0.1',
+    remotePort: 0,
+    cleanStart: true,
+    userProperties: [],
   } as const;
   for (const missingRight of ['wait', 'refuse']) {
     await using site = await AccessSite.start(

@@ -1,7 +1,7 @@
 /** Brokers that follow each other on a database in memory, with real cache folders. */
 import { deepEqual, equal, notEqual } from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
-import { setImmediate } from 'node:timers/promises';
+import { systemClock } from '@godwit/runtime';
 import type { RecordTable, TableRecord } from '@godwit/storage/adapter';
 import { VirtualClock } from '@godwit/testkit';
 import { Fixture } from '@godwit/testkit/fixture';
@@ -39,7 +39,8 @@ function world(t: TestContext) {
   async function run<T>(work: Promise<T>): Promise<T> {
     let isDone = false;
     void Promise.allSettled([work]).then(() => (isDone = true));
-    while (!isDone) await Promise.all([clock.advance(1), setImmediate()]);
+    while (!isDone)
+      await Promise.all([clock.advance(1), new Promise<void>(next => systemClock.defer(next))]);
     return work;
   }
 

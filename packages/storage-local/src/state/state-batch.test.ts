@@ -13,9 +13,8 @@ test('autosave writes only the last value of a key', async () => {
   equal(Math.floor((engine.stats.bytesWritten - bytesBefore) / 1000), 1);
   await engine.kill();
   world.disk.powerCut();
-  const found = await Array.fromAsync((await world.start()).engine.retained.load());
-  deepEqual(
-    found.map(({ key, bytes }) => [key, bytes[0]]),
-    [['t', 3]],
-  );
+  const found: [string, number][] = [];
+  for await (const { key, bytes } of (await world.start()).engine.retained.load())
+    found.push([key, bytes[0]]);
+  deepEqual(found, [['t', 3]]);
 });
