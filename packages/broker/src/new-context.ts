@@ -190,12 +190,17 @@ export function newContext(options: BrokerOptions): BrokerParts {
     groups: null!,
     schemas: new SchemaChecks({ clock, metrics, refusals, router, turns }),
   };
+  addDependentParts(parts, options);
+  return parts;
+}
+
+/** Adds the parts that need the rest of the context. */
+function addDependentParts(parts: BrokerParts, options: BrokerOptions): void {
   parts.groups = new GroupTable(parts, options.sharedStrategy === 'balanced');
   countInBudget(parts);
   new RetainedExpiry(parts);
   addFeatures(parts, options);
   configureStorage(parts, options);
-  return parts;
 }
 
 function countInBudget({ memory, router, sessions }: BrokerParts): void {
