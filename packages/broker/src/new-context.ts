@@ -344,7 +344,7 @@ function policiesOf(
   return { queueFullPolicy, queueQos0, publishRatePolicy, sessionTakeover, unavailablePolicy };
 }
 
-function workerSilenceOf({ workerSilenceSeconds = 5 }: BrokerOptions): number {
+function workerSilenceOf({ workerSilenceSeconds = 2 }: BrokerOptions): number {
   if (Number.isInteger(workerSilenceSeconds) && workerSilenceSeconds >= 1)
     return workerSilenceSeconds;
   throw new RangeError('workerSilenceSeconds: expected a whole number of at least 1');

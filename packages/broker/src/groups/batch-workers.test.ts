@@ -53,19 +53,28 @@ for (const home of ['a', 'b'])
 test('a worker waits only for its first batch, also if the next one fills slowly', async () => {
   const shop = await Workshop.open();
   const worker = await shop.worker('batches', 'a', wide);
-  await shop.send(20);
-  ok((await doBatches(shop, worker, 20, 1)).seconds > 10);
-  await shop.send(25, {}, 20);
+  await shop.send(100);
+  const { seconds } = await doBatches(shop, worker, 100, 1);
+  ok(seconds > 2 && seconds < 5, `${seconds} s`);
+  await shop.send(105, {}, 100);
   equal((await shop.hold(worker, 60)).length, 5);
-  await shop.send(40, {}, 25);
-  equal((await shop.hold(worker, 0.25)).length, 15);
+  await shop.send(200, {}, 105);
+  equal((await shop.hold(worker, 0.25)).length, 95);
+});
+
+test('a worker gets its batch from the backlog of another home', async () => {
+  const shop = await Workshop.open();
+  await shop.worker('stuck', 'a', { receiveMaximum: 1 });
+  await shop.send(101);
+  const worker = await shop.worker('batches', 'b', wide);
+  equal((await doBatches(shop, worker, 100, 1)).texts.length, 100);
 });
 
 test('a worker that was only slow gets no more until it has caught up', async () => {
-  const shop = await Workshop.open();
+  const shop = await Workshop.open({ workerSilenceSeconds: 10 });
   const worker = await shop.worker('slow', 'a', wide);
   await shop.send(100);
-  const held = await shop.hold(worker, 12);
+  const held = await shop.hold(worker, 10.5);
   equal(held.length, 16);
   let gotMore = 0;
   for (const packet of held.slice(0, 10)) {
@@ -75,17 +84,58 @@ test('a worker that was only slow gets no more until it has caught up', async ()
   equal(gotMore, 1);
 });
 
-test('a new connection starts with four messages again', async () => {
+for (const home of ['a', 'b'])
+  test(`a silent worker leaves half of the backlog to a slow one on home ${home}`, async () => {
+    const shop = await Workshop.open();
+    const silent = await shop.worker('silent', 'a', wide);
+    await shop.worker('slow', home, { receiveMaximum: 1 });
+    await shop.send(100);
+    equal((await shop.hold(silent, 60)).length, 50);
+  });
+
+test('a worker that is offline does not count for the even share', async () => {
   const shop = await Workshop.open();
-  const inMemory = { ...wide, sessionExpiryInterval: 0 };
+  (await shop.worker('gone', 'a')).stream.destroy();
   const worker = await shop.worker('batches', 'a', wide);
-  await shop.worker('keeper', 'a', { ...inMemory, receiveMaximum: 1 });
   await shop.send(100);
+  equal((await shop.hold(worker, 10)).length, 100);
+});
+
+test('a silent worker gets no more of the traffic that another one keeps up with', async () => {
+  const shop = await Workshop.open();
+  const silent = await shop.worker('silent', 'a', wide);
+  const fast = await shop.worker('fast', 'a', wide);
+  for (let sent = 0; sent < 60; sent += 2) {
+    await shop.send(sent + 2, {}, sent);
+    await shop.work(fast, 1);
+  }
+  equal((await shop.hold(silent)).length, 4);
+});
+
+test('a worker that reconnects gets its next batch at once', async () => {
+  const shop = await Workshop.open();
+  const worker = await shop.worker('batches', 'a', wide);
+  await shop.send(20);
   await doBatches(shop, worker, 20, 1);
   await shop.hold(worker, 3);
   worker.stream.destroy();
+  await shop.send(100, {}, 20);
   await shop.world.clock.advance(40_000);
-  equal((await shop.hold(await shop.connect('batches', 'a', wide), 2)).length, 4);
+  equal((await shop.hold(await shop.connect('batches', 'a', wide), 0.25)).length, 20);
+});
+
+test('a worker whose connections are too short for a batch gets it after a few', async () => {
+  const shop = await Workshop.open();
+  let worker = await shop.worker('batches', 'a', wide);
+  await shop.send(100);
+  const held: number[] = [];
+  for (let visit = 0; visit < 4; visit += 1) {
+    held.push((await shop.hold(worker, 2.5)).length);
+    worker.stream.destroy();
+    await shop.world.clock.advance(10_500);
+    worker = await shop.connect('batches', 'a', wide);
+  }
+  deepEqual(held, [16, 64, 100, 100]);
 });
 
 test('a worker with long jobs holds four for as long as the option says', async () => {
@@ -93,7 +143,7 @@ test('a worker with long jobs holds four for as long as the option says', async 
   const worker = await shop.worker('slow', 'a', wide);
   await shop.send(100);
   equal((await shop.hold(worker, 29)).length, 4);
-  equal((await shop.hold(worker, 3)).length, 4);
+  equal((await shop.hold(worker, 5)).length, 96);
   for (const workerSilenceSeconds of [0, 1.5])
     throws(() => new Broker({ workerSilenceSeconds }), /workerSilenceSeconds: expected a whole/);
 });

@@ -132,7 +132,7 @@ for (const [change, isSentAway] of [
   test(`a busy worker on another home gets ${isSentAway ? 'more' : 'no more'} of a fast worker's backlog if ${change}`, async () => {
     const { shop, fast } = await halfDone();
     await rush(shop, fast, 100);
-    const other = await shop.worker('other', 'b', { receiveMaximum: 100 });
+    const other = await shop.worker('other', 'b', { receiveMaximum: 4 });
     deepEqual((await shop.hold(other, 0.1)).length, 1);
     await shop.send(change.includes('grows') ? 1000 : 610, {}, 600);
     if (change.includes('disconnects')) fast.stream.destroy();

@@ -19,7 +19,7 @@ import { accepts, Dealer } from './dealer.ts';
 import type { GroupContext } from './group-context.ts';
 import { MemoryJobs, StoredJobs } from './job-queue.ts';
 import { type PinnedJobs, pinnedJobsOf } from './pinned-jobs.ts';
-import { hasRoom, keepsUp, Roster } from './roster.ts';
+import { evenShareOf, hasRoom, keepsUp, Roster } from './roster.ts';
 
 export class GroupBacklog implements Backlog {
   readonly filter: string;
@@ -29,6 +29,8 @@ export class GroupBacklog implements Backlog {
   pinned: PinnedJobs = { messages: 0, clientId: undefined };
   /** For how long such messages have waited although another worker is ready. */
   pinnedSeconds = 0;
+  /** What each connected worker would hold after an even split, as of the last tick. */
+  evenShare = 0;
   /** The last attempt to create the stored queue has failed, so the members' own queues stand in. */
   isStoreRefused = false;
   readonly #context: GroupContext;
@@ -195,6 +197,7 @@ export class GroupBacklog implements Backlog {
     const isStalled = this.messages > 0 && (local.some(isIdle) || remote.some(isIdle));
     this.stalledSeconds = isStalled && dealt === this.#dealtAtTick ? this.stalledSeconds + 1 : 0;
     this.#dealtAtTick = dealt;
+    this.evenShare = evenShareOf(this.roster, this.messages);
     this.#reviewPinned();
     for (const dealer of this.#dealers) dealer.reviewLaps();
     this.#followLimits();

@@ -52,6 +52,15 @@ export function keepsUp(
   return waiting < perSecond;
 }
 
+/** What each connected worker would hold if they split their messages and the waiting ones evenly. */
+export function evenShareOf({ local, remote, former }: Roster, waiting: number): number {
+  // Messages may wait on another home, which does not say how many.
+  if (waiting === 0 && remote.length > 0) return Number.POSITIVE_INFINITY;
+  const workers = [...local, ...remote, ...former].filter(one => one.receiver.isConnected);
+  const held = workers.reduce((sum, { receiver }) => sum + receiver.load, 0);
+  return Math.ceil((waiting + held) / Math.max(1, workers.length));
+}
+
 /** Whether a member is ready for a message. A QoS 2 message never returns, so it must be sent at once. */
 export function hasRoom({ receiver, qos }: Member, messageQos: number): boolean {
   if (!receiver.jobRoom) return false;

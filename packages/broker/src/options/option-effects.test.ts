@@ -138,15 +138,15 @@ const rows: { [Name in keyof BrokerOptions]-?: Row<BrokerOptions[Name]> } = {
     0,
   ],
   workerSilenceSeconds: [
-    1,
+    10,
     async bench => {
       const worker = await (await bench.start({ sharedStrategy: 'balanced' })).connect();
       await subscribe(worker, '$share/g/t', { qos: 1 });
       for (const text of 'abcdef') bench.broker.publish('t', text, { qos: 1 });
-      await bench.clock.advance(3000);
+      await bench.clock.advance(5000);
       return (await texts(worker)).length;
     },
-    6,
+    4,
   ],
   checkPayloadFormat: [
     true,

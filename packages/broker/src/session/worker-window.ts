@@ -2,7 +2,7 @@
  * How many messages a member of a balanced group may hold. The window times one round of
  * acknowledgements after another. It grows while more messages do not make a round longer, as with a
  * worker that does jobs in parallel, and shrinks when they only wait. A worker that stays silent with
- * a full window may be waiting for a full batch, so its window doubles until it answers.
+ * a full window may be waiting for a full batch, so its window grows, up to its share of the backlog.
  */
 import type { DatelessClock } from '@godwit/runtime';
 import type { StoredDelivery } from './delivery.ts';
@@ -22,10 +22,18 @@ export interface Lender {
   recall(delivery: StoredDelivery): void;
 }
 
+export interface WorkerBacklog {
+  /** What each connected worker would hold if the group's messages were split evenly. */
+  readonly evenShare: number;
+  wake(): void;
+}
+
 const firstLimit = 4;
 /** One job to work on, and one that is on its way. */
 const limitMin = 2;
 const growthMax = 8;
+/** The window of a silent worker grows by this factor each second. */
+const silentGrowth = 4;
 /** A round may take this much longer than one and a half of the worker's shortest rounds. */
 const waitMs = 1000;
 /** A worker that acknowledges this many messages a second is fast. */
@@ -38,14 +46,14 @@ export class WorkerWindow {
   /** The lent messages by packet identifier. */
   readonly loans: Map<number, Loan> = new Map();
   /** The backlogs that wait for this worker. The backlog that it has served last comes last. */
-  readonly backlogs: Set<{ wake(): void }> = new Set();
+  readonly backlogs: Set<WorkerBacklog> = new Set();
   readonly #clock: DatelessClock;
   readonly #silenceSecondsMax: number;
   /** The limit that the rounds have shown. */
   #limit = firstLimit;
-  /** The messages that the worker needs before it acknowledges any, as far as is known. */
+  /** The messages that the worker needs before it acknowledges any. It outlasts a connection. */
   #batchSize = 0;
-  /** The messages that it has acknowledged since `#batchSize` was doubled; null once that is settled. */
+  /** The messages that it has acknowledged since `#batchSize` has grown; null once that is settled. */
   #batchAcknowledged: number | null = null;
   #silentSeconds = 0;
   #acknowledgedThisSecond = 0;
@@ -128,7 +136,6 @@ export class WorkerWindow {
     for (const { lender, delivery } of this.loans.values()) lender.recall(delivery);
     this.loans.clear();
     this.#limit = firstLimit;
-    this.#batchSize = 0;
     this.#silentSeconds = 0;
     this.offlineSeconds = 0;
     this.#roundMessages = 0;
@@ -141,7 +148,7 @@ export class WorkerWindow {
 
   /** Call this once a second. An idle worker keeps its rate, because it had no chance to show it. */
   sample(isConnected: boolean, load: number): void {
-    this.#followBatches(load);
+    if (isConnected) this.#followBatches(load);
     const kept = load === 0 ? this.#acknowledgedLately : this.#acknowledgedLately >> 2;
     this.#acknowledgedLately = Math.max(kept, this.#acknowledgedThisSecond);
     this.#acknowledgedThisSecond = 0;
@@ -158,11 +165,13 @@ export class WorkerWindow {
       this.#batchSize = Math.min(this.#batchSize, this.#batchAcknowledged + acknowledged);
       this.#batchAcknowledged = null;
     }
-    this.#silentSeconds = acknowledged === 0 && load >= this.limit ? this.#silentSeconds + 1 : 0;
-    if (this.#silentSeconds < this.#silenceSecondsMax) return;
-    this.#batchSize = 2 * this.limit;
+    this.#silentSeconds = acknowledged === 0 && load > 0 ? this.#silentSeconds + 1 : 0;
+    if (this.#silentSeconds < this.#silenceSecondsMax || load < this.limit) return;
+    let share = 0;
+    for (const { evenShare } of this.backlogs) share += evenShare;
+    if (share <= this.limit) return;
+    this.#batchSize = Math.min(silentGrowth * this.limit, share);
     this.#batchAcknowledged = 0;
-    this.#silentSeconds = 0;
   }
 
   get #roundMsMax(): number {

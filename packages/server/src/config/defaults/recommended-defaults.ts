@@ -93,9 +93,10 @@ export const recommendations: readonly Row[] = [
   },
   {
     key: 'delivery.workerSilenceSeconds',
-    value: 600,
+    value: 60,
     since: '0.8',
-    reason: 'A worker with long jobs then holds only a few, and the others get the rest.',
+    reason:
+      'A worker with jobs of up to a minute then holds only a few, and the others get the rest.',
   },
 ];
 
