@@ -112,6 +112,17 @@ test('a silent worker gets no more of the traffic that another one keeps up with
   equal((await shop.hold(silent)).length, 4);
 });
 
+for (const held of [0, 1])
+  test(`a minute with ${held} of its four messages does not widen a worker's window`, async () => {
+    const shop = await Workshop.open();
+    const worker = await shop.worker('slow', 'a', wide);
+    await shop.worker('stuck', 'b', { receiveMaximum: 1 });
+    await shop.send(held);
+    equal((await shop.hold(worker, 60)).length, held);
+    await shop.send(100, {}, held);
+    equal((await shop.hold(worker, held === 0 ? 1.25 : 0.25)).length, 4 - held);
+  });
+
 test('a worker that reconnects gets its next batch at once', async () => {
   const shop = await Workshop.open();
   const worker = await shop.worker('batches', 'a', wide);

@@ -1,4 +1,4 @@
-import { ok } from 'node:assert/strict';
+import { equal, ok } from 'node:assert/strict';
 import { test } from 'node:test';
 import { VirtualClock } from '@godwit/testkit';
 import { WorkerWindow } from './worker-window.ts';
@@ -68,3 +68,14 @@ for (const [name, parallel, phases, min, max] of cases) {
     ok(held >= min && held <= max, `it holds ${held}`);
   });
 }
+
+test('a smaller even share does not shrink the window of a silent worker', () => {
+  const window = new WorkerWindow(new VirtualClock(), 1);
+  const backlog = { evenShare: 10, wake() {} };
+  window.backlogs.add(backlog);
+  window.sample(true, 4);
+  equal(window.limit, 10);
+  backlog.evenShare = 5;
+  window.sample(true, 10);
+  equal(window.limit, 10);
+});
