@@ -135,19 +135,35 @@ test('a worker that reconnects gets its next batch at once', async () => {
   equal((await shop.hold(await shop.connect('batches', 'a', wide), 0.25)).length, 20);
 });
 
-test('a worker whose connections are too short for a batch gets it after a few', async () => {
-  const shop = await Workshop.open();
-  let worker = await shop.worker('batches', 'a', wide);
-  await shop.send(100);
-  const held: number[] = [];
-  for (let visit = 0; visit < 4; visit += 1) {
-    held.push((await shop.hold(worker, 2.5)).length);
-    worker.stream.destroy();
-    await shop.world.clock.advance(10_500);
-    worker = await shop.connect('batches', 'a', wide);
-  }
-  deepEqual(held, [16, 64, 100, 100]);
-});
+for (const [workerSilenceSeconds, visitsMax] of [
+  [2, 5],
+  [60, 63],
+])
+  test(`a silence of ${workerSilenceSeconds} s may span connections of a second each`, async () => {
+    const shop = await Workshop.open({ workerSilenceSeconds });
+    let worker = await shop.worker('batches', 'a', wide);
+    await shop.send(100);
+    for (let visits = 1; (await shop.hold(worker, 1.25)).length < 100; visits += 1) {
+      ok(visits < visitsMax);
+      worker.stream.destroy();
+      await shop.world.clock.advance(2750);
+      worker = await shop.connect('batches', 'a', wide);
+    }
+  });
+
+for (const seconds of [0.5, 1, 1.5, 10])
+  test(`a worker that flushes every ${seconds} s gets four times as many each time`, async () => {
+    const shop = await Workshop.open({ workerSilenceSeconds: 60 });
+    const worker = await shop.worker('timer', 'a', wide);
+    await shop.send(340);
+    const sizes: number[] = [];
+    while (sizes.length < 4) {
+      const held = await shop.hold(worker, seconds);
+      sizes.push(held.length);
+      for (const packet of held) worker.send(answer(PacketType.puback, packet));
+    }
+    deepEqual(sizes, [4, 16, 64, 256]);
+  });
 
 test('a worker with long jobs holds four for as long as the option says', async () => {
   const shop = await Workshop.open({ workerSilenceSeconds: 30 });

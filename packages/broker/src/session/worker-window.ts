@@ -32,8 +32,10 @@ const firstLimit = 4;
 /** One job to work on, and one that is on its way. */
 const limitMin = 2;
 const growthMax = 8;
-/** The window of a silent worker grows by this factor each second. */
-const silentGrowth = 4;
+/** The window of a batch worker grows by this factor, after each flush or second of silence. */
+const batchGrowth = 4;
+/** A worker that acknowledges all its messages within this time has flushed them together. */
+const flushMs = 100;
 /** A round may take this much longer than one and a half of the worker's shortest rounds. */
 const waitMs = 1000;
 /** A worker that acknowledges this many messages a second is fast. */
@@ -55,7 +57,9 @@ export class WorkerWindow {
   #batchSize = 0;
   /** The messages that it has acknowledged since `#batchSize` has grown; null once that is settled. */
   #batchAcknowledged: number | null = null;
+  /** It outlasts a connection, because a worker may reconnect while it waits for a batch. */
   #silentSeconds = 0;
+  readonly #flush = { sinceMs: Number.NEGATIVE_INFINITY, messages: 0, acknowledged: 0 };
   #acknowledgedThisSecond = 0;
   #acknowledgedLately = 0;
   /** The messages that the worker had when the round began; 0 between rounds. */
@@ -128,6 +132,7 @@ export class WorkerWindow {
     this.#roundAcknowledged += 1;
     if (this.#roundMessages > 0 && (this.#roundAcknowledged >= this.#roundMessages || load === 0))
       this.#endRound();
+    this.#followFlush(load);
     for (const backlog of this.backlogs) backlog.wake();
   }
 
@@ -136,7 +141,6 @@ export class WorkerWindow {
     for (const { lender, delivery } of this.loans.values()) lender.recall(delivery);
     this.loans.clear();
     this.#limit = firstLimit;
-    this.#silentSeconds = 0;
     this.offlineSeconds = 0;
     this.#roundMessages = 0;
     this.#peakLoad = 0;
@@ -157,6 +161,20 @@ export class WorkerWindow {
     if (this.#roundMessages > 0) this.#shrinkIfLate(this.#clock.monotonicMs() - this.#roundSinceMs);
   }
 
+  /** A worker that flushes on a timer does as many messages in each period as it gets. */
+  #followFlush(load: number): void {
+    const flush = this.#flush;
+    const nowMs = this.#clock.monotonicMs();
+    if (nowMs - flush.sinceMs > flushMs) {
+      flush.sinceMs = nowMs;
+      flush.messages = load + 1;
+      flush.acknowledged = 0;
+    }
+    flush.acknowledged += 1;
+    if (flush.acknowledged === flush.messages)
+      this.#limit = Math.max(this.#limit, batchGrowth * flush.messages);
+  }
+
   #followBatches(load: number): void {
     const acknowledged = this.#acknowledgedThisSecond;
     // A batch may straddle two samples. A worker that was only slow acknowledges little in them.
@@ -170,7 +188,7 @@ export class WorkerWindow {
     let share = 0;
     for (const { evenShare } of this.backlogs) share += evenShare;
     if (share <= this.limit) return;
-    this.#batchSize = Math.min(silentGrowth * this.limit, share);
+    this.#batchSize = Math.min(batchGrowth * this.limit, share);
     this.#batchAcknowledged = 0;
   }
 
