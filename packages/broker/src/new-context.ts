@@ -194,7 +194,7 @@ export function newContext(options: BrokerOptions): BrokerParts {
   return parts;
 }
 
-/** Adds the parts that need the rest of the context. */
+/** Creates the parts of a broker that take its context as an argument. */
 function addDependentParts(parts: BrokerParts, options: BrokerOptions): void {
   parts.groups = new GroupTable(parts, options.sharedStrategy === 'balanced');
   countInBudget(parts);

@@ -53,11 +53,11 @@ export class WorkerWindow {
   readonly #silenceSecondsMax: number;
   /** The limit that the rounds have shown. */
   #limit = firstLimit;
-  /** The messages that the worker needs before it acknowledges any. It outlasts a connection. */
+  /** The messages that the worker needs before it acknowledges any. A reconnect keeps this size. */
   #batchSize = 0;
-  /** The messages that it has acknowledged since `#batchSize` has grown; null once that is settled. */
+  /** The messages that the worker has acknowledged since `#batchSize` grew; null once it is settled. */
   #batchAcknowledged: number | null = null;
-  /** It outlasts a connection, because a worker may reconnect while it waits for a batch. */
+  /** The connected seconds for which the worker has held messages and acknowledged none. */
   #silentSeconds = 0;
   readonly #flush = { sinceMs: Number.NEGATIVE_INFINITY, messages: 0, acknowledged: 0 };
   #acknowledgedThisSecond = 0;
@@ -161,7 +161,7 @@ export class WorkerWindow {
     if (this.#roundMessages > 0) this.#shrinkIfLate(this.#clock.monotonicMs() - this.#roundSinceMs);
   }
 
-  /** A worker that flushes on a timer does as many messages in each period as it gets. */
+  /** Widens the window if the worker has acknowledged all its messages within `flushMs`. */
   #followFlush(load: number): void {
     const flush = this.#flush;
     const nowMs = this.#clock.monotonicMs();
