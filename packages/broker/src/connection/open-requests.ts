@@ -1,7 +1,7 @@
 /**
- * The SUBSCRIBE and UNSUBSCRIBE packets of one client that have taken effect, and whose answers wait
- * for the disk or for other homes. The connection handles further such packets meanwhile, so that
- * they share the wait. The answers leave in the order of the requests.
+ * The SUBSCRIBE and UNSUBSCRIBE packets of one client whose answers wait for the disk or for other
+ * homes. The connection handles further such packets meanwhile, so that they share the wait. The
+ * answers leave in the order of the requests.
  */
 import { type FrameReader, PacketType } from '@godwit/protocol';
 
@@ -15,6 +15,8 @@ export interface OpenRequest {
   readonly bytes: number;
   /** No further request is handled once the open ones have this many filters. */
   readonly filtersMax: number;
+  /** The UNSUBSCRIBE has not taken effect yet, so a SUBSCRIBE behind it must wait for the answers. */
+  readonly isPostponed?: boolean;
 }
 
 export class OpenRequests {
@@ -24,13 +26,15 @@ export class OpenRequests {
   #filterCount = 0;
   #bytes = 0;
   #isFull = false;
+  #hasPostponed = false;
 
-  add({ filters, bytes, filtersMax }: OpenRequest, answered: Promise<void>): void {
+  add({ filters, bytes, filtersMax, isPostponed }: OpenRequest, answered: Promise<void>): void {
     this.answered = answered;
     for (const filter of filters) this.#filters.add(filter);
     this.#filterCount += filters.length;
     this.#bytes += bytes;
     this.#isFull = this.#filterCount >= filtersMax || this.#bytes >= bytesMax;
+    if (isPostponed) this.#hasPostponed = true;
   }
 
   /** Whether an open request names this filter. Another request for it must wait for the answers. */
@@ -44,6 +48,7 @@ export class OpenRequests {
     const type = (reader.carriedBytes > 0 ? reader.carried : reader.rest)[0] >> 4;
     // A PUBACK gets no answer, and may stand between requests whose retained messages have arrived.
     if (type === PacketType.puback) return false;
-    return this.#isFull || (type !== PacketType.subscribe && type !== PacketType.unsubscribe);
+    if (this.#isFull) return true;
+    return type === PacketType.subscribe ? this.#hasPostponed : type !== PacketType.unsubscribe;
   }
 }

@@ -4,7 +4,11 @@ import { decodePacket, type Packet, ProtocolError, ReasonCode } from '@godwit/pr
 import type { Connection } from '../connection/connection.ts';
 import { Phase } from '../connection/phase.ts';
 import { AnswerTooLarge } from '../metrics/limit-hits.ts';
+import type { Subscription } from '../routing/subscription.ts';
 import { quotedTopic } from '../routing/topic-text.ts';
+
+/** For each subscription whose end waits for other homes, the UNSUBSCRIBE that is going to end it. */
+export const postponedEnds: WeakMap<Subscription, object> = new WeakMap();
 
 /** Throws before any change if the answer is too large for the client. [MQTT-3.1.2-24] */
 export function requireRoom(connection: Connection, answer: Packet): void {

@@ -28,7 +28,14 @@ import type { Subscription, SubscriptionOptions } from '../routing/subscription.
 import { autoSubscriptions, rewriteFilter, type TopicRules } from '../routing/topic-rules.ts';
 import type { Session } from '../session/session.ts';
 import { feedsPerSessionMax } from '../session/session-feeds.ts';
-import { afterWait, decode, invalidFilter, packetBytes, requireRoom } from './filter-packets.ts';
+import {
+  afterWait,
+  decode,
+  invalidFilter,
+  packetBytes,
+  postponedEnds,
+  requireRoom,
+} from './filter-packets.ts';
 import { after, inParts, itemsAtOnce } from './in-parts.ts';
 import {
   type Answers,
@@ -129,9 +136,10 @@ export function autoSubscribe(
     qos,
     ...options,
   });
-  const missing = autoSubscriptions(context.topicRules!, connection.client).filter(
-    one => session.subscriptions.get(kept(one).filter) === undefined,
-  );
+  const missing = autoSubscriptions(context.topicRules!, connection.client).filter(one => {
+    const existing = session.subscriptions.get(kept(one).filter);
+    return existing === undefined || postponedEnds.has(existing);
+  });
   const answers: Answers = { reasonCodes: [], granted: [], filters: [] };
   return inParts(
     connection,
@@ -320,6 +328,8 @@ function grant(
   const records = session.isDurable ? context.durability!.records : null;
   const { filter } = request;
   const existing = session.subscriptions.get(filter);
+  // The client's previous connection may have left an UNSUBSCRIBE that has not taken effect yet.
+  if (existing !== undefined) postponedEnds.delete(existing);
   const before = existing === undefined ? null : optionsOf(existing);
   const parsed = splitFilter(filter);
   const hasFeedRoom = !request.feed || (session.feeds?.size ?? 0) < feedsPerSessionMax;

@@ -2,14 +2,24 @@
 
 import { PacketType, parseTopicFilter, ReasonCode, type UnsubscribePacket } from '@godwit/protocol';
 import type { Connection } from '../connection/connection.ts';
+import { Phase } from '../connection/phase.ts';
 import type { GroupTable } from '../groups/group-table.ts';
 import { hookClient } from '../hooks/hook-arguments.ts';
 import { Work } from '../load/turns.ts';
 import { mountFilter } from '../routing/mount-point.ts';
+import type { Subscription } from '../routing/subscription.ts';
 import { rewriteFilter } from '../routing/topic-rules.ts';
+import type { Session } from '../session/session.ts';
 import { feedFilter } from '../streams/feed-filter.ts';
-import { afterWait, decode, invalidFilter, packetBytes, requireRoom } from './filter-packets.ts';
-import { inParts, itemsAtOnce } from './in-parts.ts';
+import {
+  afterWait,
+  decode,
+  invalidFilter,
+  packetBytes,
+  postponedEnds,
+  requireRoom,
+} from './filter-packets.ts';
+import { after, inParts, itemsAtOnce } from './in-parts.ts';
 import type { SubscribeContext } from './subscribe.ts';
 
 export interface UnsubscribeContext extends SubscribeContext {
@@ -23,6 +33,10 @@ interface Answers {
   readonly filters: string[];
   /** The writes that UNSUBACK must wait for. */
   readonly removals: Promise<void>[];
+  /** The wait for the other homes' messages, which all parts of the packet share. */
+  received?: Promise<boolean>;
+  /** Resolves when the subscriptions that wait for those messages are removed. */
+  postponed?: Promise<void>;
 }
 
 export function onUnsubscribe(
@@ -37,17 +51,21 @@ export function onUnsubscribe(
   const answer = (): void => {
     connection.send({ type: PacketType.unsuback, packetId, reasonCodes: answers.reasonCodes });
   };
-  return inParts(
-    connection,
-    filters,
-    part => unsubscribe(context, connection, part, answers),
-    () => {
-      const earlier = connection.openRequests?.answered;
+  const handlePart = (part: readonly string[]): void | Promise<void> => {
+    const handled = unsubscribe(context, connection, part, answers);
+    return filters.length > itemsAtOnce ? after(handled, () => answers.postponed) : handled;
+  };
+  return inParts(connection, filters, handlePart, () => {
+    const earlier = connection.openRequests?.answered;
+    const answering = after(answers.postponed, () => {
       if (earlier === undefined && answers.removals.length === 0) return answer();
-      const request = { filters: answers.filters, bytes, filtersMax: itemsAtOnce };
-      connection.keepOpen(request, Promise.all([earlier, ...answers.removals]).then(answer));
-    },
-  );
+      return Promise.all([earlier, ...answers.removals]).then(answer);
+    });
+    if (answering === undefined) return;
+    const isPostponed = answers.postponed !== undefined;
+    const request = { filters: answers.filters, bytes, filtersMax: itemsAtOnce, isPostponed };
+    connection.keepOpen(request, answering);
+  });
 }
 
 /** The filter under which the session keeps the subscription that a client names. */
@@ -71,34 +89,76 @@ function unsubscribe(
   filters: readonly string[],
   answers: Answers,
 ): void | Promise<void> {
-  const again = (): void | Promise<void> => unsubscribe(context, connection, filters, answers);
-  // The subscriptions must still get the messages that waited for this home while it was down.
-  if (context.homes?.catchingUp) return afterWait(connection, context.homes.catchingUp, again);
   const open = connection.openRequests;
-  if (open !== null && filters.some(given => open.has(keptFilter(context, connection, given))))
-    return afterWait(connection, open.answered, again);
-  const session = connection.session!;
-  const { hooks, hookRunner, durability, turns } = context;
-  turns.add(filters.length * Work.unsubscribe);
+  if (open !== null && filters.some(given => open.has(keptFilter(context, connection, given)))) {
+    return afterWait(connection, open.answered, () =>
+      unsubscribe(context, connection, filters, answers),
+    );
+  }
+  const { subscriptions } = connection.session!;
+  context.turns.add(filters.length * Work.unsubscribe);
+  const owed: Subscription<Session>[] = [];
   const codes = filters.map(given => {
     const filter = keptFilter(context, connection, given);
     answers.filters.push(filter);
     if (parseTopicFilter(filter) === null) return invalidFilter(connection, filter);
-    const subscription = session.subscriptions.get(filter);
-    if (subscription === undefined) return ReasonCode.noSubscriptionExisted;
-    const claim = context.groups.unsubscribing(subscription);
-    if (claim !== undefined) answers.removals.push(claim);
-    session.unsubscribe(subscription);
-    if (session.durable !== null) {
-      const removal = durability!.records.removeSubscription(session, filter);
-      // Nobody waits for the removal if the connection ends before the packet's last part.
-      removal.catch(() => {});
-      answers.removals.push(removal);
-    }
-    const { client } = connection;
-    hookRunner.watch('onUnsubscribe', client, hooks.onUnsubscribe?.(hookClient(client), filter));
+    const subscription = subscriptions.get(filter);
+    if (subscription === undefined || owed.includes(subscription))
+      return ReasonCode.noSubscriptionExisted;
+    if (mayBeOwed(context, subscription)) owed.push(subscription);
+    else remove(context, connection, subscription, answers);
     return ReasonCode.success;
   });
   answers.reasonCodes.push(...codes);
+  if (owed.length > 0) answers.postponed = removeLater(context, connection, owed, answers);
   return undefined;
+}
+
+/** Whether another home may still hold an acknowledged message that the subscription must get. */
+function mayBeOwed({ homes }: UnsubscribeContext, subscription: Subscription<Session>): boolean {
+  const { qos, receiver: session } = subscription;
+  // A stream or a work queue keeps its messages without the subscription.
+  if (homes === null || homes.isAlone || session.feeds?.of(subscription)) return false;
+  return qos > 0 || homes.catchingUp !== null;
+}
+
+/** Removes subscriptions once the other homes' messages have come, even if the client has left. */
+async function removeLater(
+  context: UnsubscribeContext,
+  connection: Connection,
+  subscriptions: readonly Subscription<Session>[],
+  answers: Answers,
+): Promise<void> {
+  const homes = context.homes!;
+  for (const subscription of subscriptions) postponedEnds.set(subscription, answers);
+  answers.received ??= homes.messagesReceived();
+  const isRunning = await answers.received;
+  // A stop or a move has disconnected the client before its UNSUBACK, and must not lose messages.
+  const isCalledOff =
+    connection.phase !== Phase.open && !(isRunning && homes.serves(connection.client.clientId));
+  for (const subscription of subscriptions) {
+    if (postponedEnds.get(subscription) !== answers) continue;
+    postponedEnds.delete(subscription);
+    if (!isCalledOff) remove(context, connection, subscription, answers);
+  }
+}
+
+function remove(
+  { groups, durability, hooks, hookRunner }: UnsubscribeContext,
+  { client }: Connection,
+  subscription: Subscription<Session>,
+  { removals }: Answers,
+): void {
+  const { receiver: session, filter } = subscription;
+  if (session.subscriptions.get(filter) !== subscription) return;
+  const claim = groups.unsubscribing(subscription);
+  if (claim !== undefined) removals.push(claim);
+  session.unsubscribe(subscription);
+  if (session.durable !== null) {
+    const removal = durability!.records.removeSubscription(session, filter);
+    // Nobody waits for the removal if the connection ends before the packet's last part.
+    removal.catch(() => {});
+    removals.push(removal);
+  }
+  hookRunner.watch('onUnsubscribe', client, hooks.onUnsubscribe?.(hookClient(client), filter));
 }

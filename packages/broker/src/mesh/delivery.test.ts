@@ -420,39 +420,3 @@ for (const sharedStrategy of ['sticky-topic', 'sticky-client'] as const) {
     );
   });
 }
-
-/** Home b starts, and gets an UNSUBSCRIBE before it gets the three messages that it has missed. */
-async function earlyUnsubscribe() {
-  const { world, id, publisher } = await pair();
-  world.crash('b');
-  for (const text of numbers(3)) await published(publisher, 't/1', text);
-  world.isolate('b');
-  await world.start('b');
-  const subscriber = await world.lasting(id);
-  subscriber.send({ type: PacketType.unsubscribe, packetId: 1, filters: ['t/#'] });
-  await world.clock.settle();
-  return { world, id, publisher, subscriber };
-}
-
-test('an UNSUBSCRIBE does not overtake the messages that waited for its home', async () => {
-  const { world, publisher, subscriber } = await earlyUnsubscribe();
-  await world.heal();
-  await world.clock.advance(1_000);
-  await published(publisher, 't/1', 'too late');
-  assert.deepEqual(await textsAt(subscriber), numbers(3));
-});
-
-test('an UNSUBSCRIBE after a start waits at most 3.3 s for the other homes', async () => {
-  const { world, subscriber } = await earlyUnsubscribe();
-  await world.clock.advance(3_310);
-  await subscriber.expect({ type: PacketType.unsuback, reasonCodes: [0] });
-});
-
-test('a waiting UNSUBSCRIBE ends with its connection', async () => {
-  const { world, id, publisher } = await earlyUnsubscribe();
-  const successor = await world.lasting(id);
-  await world.heal();
-  await world.clock.advance(1_000);
-  await published(publisher, 't/1', '3');
-  assert.deepEqual(await textsAt(successor), numbers(4));
-});

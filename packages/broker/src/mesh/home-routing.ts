@@ -181,6 +181,10 @@ export class HomeRouting implements OtherHomes {
     return this.#barriers.filtersKnown();
   }
 
+  messagesReceived(): Promise<boolean> {
+    return this.#barriers.messagesReceived();
+  }
+
   messagesArrived(): Promise<unknown> {
     return this.#barriers.messagesArrived();
   }

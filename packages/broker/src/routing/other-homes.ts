@@ -93,6 +93,11 @@ export interface OtherHomes {
   afterArrival(retainedTopic: string | null, needsDisk: boolean, call: () => void): void;
   /** Resolves when all homes keep messages for this home's present subscriptions. */
   filtersKnown(): Promise<unknown>;
+  /**
+   * Resolves when this home has the messages that the others have accepted for it so far, or after
+   * a lease. The result is false if this home has stopped first.
+   */
+  messagesReceived(): Promise<boolean>;
   /** Resolves when the messages that any home has routed so far have arrived, or after a short time. */
   messagesArrived(): Promise<unknown>;
   /** Null if only this home can have matching messages. */

@@ -1,4 +1,4 @@
-/** Round trips to all peers that a new subscription waits for. Callers in one turn share a round. */
+/** Round trips to all peers that a change of subscriptions waits for. Callers in one turn share a round. */
 
 import type { Peer } from '../peers/peer.ts';
 import type { PeerTable } from '../peers/peer-table.ts';
@@ -56,6 +56,15 @@ export class Barriers {
   });
 
   /**
+   * Resolves when this home has the messages that its peers have queued for it so far, or when
+   * their leases have ended. The result is false if this home has stopped first.
+   */
+  readonly messagesReceived: () => Promise<boolean> = this.#oncePerTurn(async () => {
+    await this.#askAll('$drain');
+    return !this.#table.timers.isStopped;
+  });
+
+  /**
    * Resolves when the messages that any home has routed so far have reached their homes. It does
    * not wait long for a slow home.
    */
@@ -76,8 +85,8 @@ export class Barriers {
     return this.#requests.ask(sender, '$flush-topic', writeParcel(topic), timeoutMs);
   }
 
-  #oncePerTurn(round: () => Promise<unknown>): () => Promise<unknown> {
-    let next: Promise<unknown> | null = null;
+  #oncePerTurn<Result>(round: () => Promise<Result>): () => Promise<Result> {
+    let next: Promise<Result> | null = null;
     return () => {
       next ??= new Promise(resolve =>
         this.#table.context.clock.defer(() => {
