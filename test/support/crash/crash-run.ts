@@ -23,7 +23,7 @@ export interface CrashOptions {
   readonly cycles: number;
   /** Counts faults and continues instead of stopping. */
   readonly countOnly?: boolean;
-  /** Several homes promise no order within a shared group. */
+  /** Several homes promise no order within a shared group, and a message needs time between them. */
   readonly hasHomes?: boolean;
   readonly say?: (line: string) => void;
 }

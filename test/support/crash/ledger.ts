@@ -12,6 +12,8 @@ export interface Entry {
   /** Event numbers; 0: not yet. */
   sentAt: number;
   ackedAt: number;
+  /** When a witness got the message last. Until then, it may have been between two homes. */
+  witnessedAt: number;
   sends: number;
   /** The message's history, for failure reports. */
   readonly events: string[];
@@ -35,6 +37,8 @@ export class Receiver {
   readonly counts = new Map<string, number[]>();
   /** False if the broker promises this receiver no order. */
   isOrdered = true;
+  /** It stays subscribed on the home of a receiver that does not, and shows when messages get there. */
+  isWitness = false;
   readonly #newest = new Map<string, number>();
 
   constructor(name: string, filter: (topic: string) => boolean, qos: 1 | 2) {
@@ -79,14 +83,15 @@ export class Receiver {
   }
 
   /** @returns 1: must come; -1: must not come; 0: may */
-  owes({ sentAt, ackedAt }: Entry): -1 | 0 | 1 {
+  owes({ sentAt, ackedAt, witnessedAt }: Entry): -1 | 0 | 1 {
     if (ackedAt === 0) return 0;
     for (const { since, until } of this.intervals) {
       if (since > 0 && sentAt > since && (until === 0 || ackedAt < until)) return 1;
     }
     // A message in flight during a subscribe or unsubscribe may or may not arrive.
+    const routedAt = Math.max(ackedAt, witnessedAt);
     const isTouched = this.intervals.some(
-      ({ askedAt, gone }) => ackedAt > askedAt && (gone === 0 || sentAt < gone),
+      ({ askedAt, gone }) => routedAt > askedAt && (gone === 0 || sentAt < gone),
     );
     return isTouched ? 0 : -1;
   }
@@ -117,7 +122,8 @@ export class Ledger {
     const entries = this.topics.get(topic) ?? [];
     this.topics.set(topic, entries);
     const n = entries.length + 1;
-    const entry: Entry = { n, qos, isVolatile, sentAt: 0, ackedAt: 0, sends: 0, events: [] };
+    const times = { sentAt: 0, ackedAt: 0, witnessedAt: 0 };
+    const entry: Entry = { n, qos, isVolatile, ...times, sends: 0, events: [] };
     entries.push(entry);
     return entry;
   }
@@ -142,6 +148,7 @@ export class Ledger {
       return;
     }
     this.#note(entry, `${member} got it as packet ${packetId}`);
+    if (receiver.isWitness) entry.witnessedAt = this.event();
     this.delivered += 1;
     const times = receiver.add(topic, n);
     const newest = receiver.passes(member, topic, n);

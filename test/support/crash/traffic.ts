@@ -2,6 +2,7 @@
  * A mix of publishers and subscribers: persistent and clean, 5.0 and 3.1.1, online, offline, slow,
  * shared and resubscribing. The ledger checks their messages.
  */
+import { shareOf } from '@godwit/broker';
 import { topicMatchesFilter } from '@godwit/protocol';
 import { Ledger, Receiver } from './ledger.ts';
 import { endless, Peer } from './peer.ts';
@@ -167,6 +168,17 @@ export class Traffic implements Strand {
     const member = { peer, habit, filter, qos, receiver, isAsking: false };
     this.#members.push(member);
     this.#subscribe(member);
+    if (habit === 'toggling' && this.#context.hasHomes) this.#addWitness(member);
+  }
+
+  /** A new subscription may get an older message, but only one that had not reached its home yet. */
+  #addWitness({ peer, filter, qos }: Member): void {
+    const { clientId } = peer.options;
+    let number = 0;
+    while (shareOf(`${clientId}-${number}`) !== shareOf(clientId)) number += 1;
+    const witness = this.#receiver(`${clientId}-${number}`, filter, qos);
+    witness.isWitness = true;
+    this.#join(witness.name, filter, qos, 'present', {}, witness);
   }
 
   #subscribe(member: Member): void {
