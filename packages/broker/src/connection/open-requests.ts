@@ -15,8 +15,6 @@ export interface OpenRequest {
   readonly bytes: number;
   /** No further request is handled once the open ones have this many filters. */
   readonly filtersMax: number;
-  /** The UNSUBSCRIBE has not taken effect yet, so a SUBSCRIBE behind it must wait for the answers. */
-  readonly isPostponed?: boolean;
 }
 
 export class OpenRequests {
@@ -26,15 +24,13 @@ export class OpenRequests {
   #filterCount = 0;
   #bytes = 0;
   #isFull = false;
-  #hasPostponed = false;
 
-  add({ filters, bytes, filtersMax, isPostponed }: OpenRequest, answered: Promise<void>): void {
+  add({ filters, bytes, filtersMax }: OpenRequest, answered: Promise<void>): void {
     this.answered = answered;
     for (const filter of filters) this.#filters.add(filter);
     this.#filterCount += filters.length;
     this.#bytes += bytes;
     this.#isFull = this.#filterCount >= filtersMax || this.#bytes >= bytesMax;
-    if (isPostponed) this.#hasPostponed = true;
   }
 
   /** Whether an open request names this filter. Another request for it must wait for the answers. */
@@ -48,7 +44,6 @@ export class OpenRequests {
     const type = (reader.carriedBytes > 0 ? reader.carried : reader.rest)[0] >> 4;
     // A PUBACK gets no answer, and may stand between requests whose retained messages have arrived.
     if (type === PacketType.puback) return false;
-    if (this.#isFull) return true;
-    return type === PacketType.subscribe ? this.#hasPostponed : type !== PacketType.unsubscribe;
+    return this.#isFull || (type !== PacketType.subscribe && type !== PacketType.unsubscribe);
   }
 }

@@ -171,7 +171,7 @@ function handle(
   const { rulesVersion } = hookRunner;
   const requests = readRequests();
   const open = connection.openRequests;
-  if (open !== null && requests.some(({ filter }) => open.has(filter))) {
+  if (open !== null && mustFollow(context, connection, requests)) {
     return afterWait(connection, open.answered, () =>
       handle(context, connection, readRequests, identifier, answers, isRetry),
     );
@@ -205,6 +205,23 @@ function handle(
     answers,
   );
   return undefined;
+}
+
+/** Whether the requests depend on the client's open requests, and so must wait for their answers. */
+function mustFollow(
+  { homes, limits }: SubscribeContext,
+  { session, openRequests }: Connection,
+  requests: readonly Request[],
+): boolean {
+  if (requests.some(({ filter }) => openRequests!.has(filter))) return true;
+  if (homes === null || session === null) return false;
+  // An UNSUBSCRIBE that waits for other homes may be about to make room under a limit.
+  const added = requests.filter(({ filter }) => session.subscriptions.get(filter) === undefined);
+  const wildcards = added.filter(({ filter }) => splitFilter(filter).hasWildcard);
+  return (
+    session.subscriptionCount + added.length > limits.subscriptionsPerSessionMax ||
+    session.wildcards + wildcards.length > limits.wildcardSubscriptionsPerSessionMax
+  );
 }
 
 /** Disconnects a client that may not keep its subscriptions. Resolves when they are recorded. */

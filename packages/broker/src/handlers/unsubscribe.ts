@@ -62,9 +62,7 @@ export function onUnsubscribe(
       return Promise.all([earlier, ...answers.removals]).then(answer);
     });
     if (answering === undefined) return;
-    const isPostponed = answers.postponed !== undefined;
-    const request = { filters: answers.filters, bytes, filtersMax: itemsAtOnce, isPostponed };
-    connection.keepOpen(request, answering);
+    connection.keepOpen({ filters: answers.filters, bytes, filtersMax: itemsAtOnce }, answering);
   });
 }
 

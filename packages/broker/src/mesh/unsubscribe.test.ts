@@ -115,11 +115,17 @@ test('a filter at the end of a long list waits too', async () => {
   assert.deepEqual(await packetsAfterWait(found), [...numbers(3), [1, ...others.map(() => 17), 0]]);
 });
 
-test('a SUBSCRIBE behind it gets the place that it frees', async () => {
-  const found = await waiting({ broker: { limits: { subscriptionsPerSessionMax: 1 } } });
-  found.subscriber.send(subscribeOf('next'));
-  assert.deepEqual(await packetsAfterWait(found), [...numbers(3), [1, 0], [2, 1]]);
-});
+for (const limit of ['subscriptionsPerSessionMax', 'wildcardSubscriptionsPerSessionMax']) {
+  for (const max of [1, 2]) {
+    test(`a SUBSCRIBE behind it waits only for a place that it frees (${limit} = ${max})`, async () => {
+      const found = await waiting({ broker: { limits: { [limit]: max } } });
+      found.subscriber.send(subscribeOf('next/#'));
+      await found.world.clock.settle();
+      assert.equal(found.count(), max);
+      assert.deepEqual(await packetsAfterWait(found), [...numbers(3), [1, 0], [2, 1]]);
+    });
+  }
+}
 
 test('several in a row share one wait for a silent home, which ends with its lease', async () => {
   const { world, subscriber, leave, count } = await scene();
