@@ -13,7 +13,7 @@ import { readTree } from './tree.ts';
 const linesMax: Readonly<Record<string, number>> = {
   admin: 14_900,
   auth: 5_000,
-  broker: 38_700,
+  broker: 38_750,
   cli: 11_950,
   client: 11_900,
   'cluster-nats': 1_350,

@@ -70,11 +70,16 @@ export class GroupTable {
    * @returns the write that UNSUBACK must wait for, if there is one
    */
   unsubscribing(member: Subscription<Session>): Promise<void> | undefined {
-    const backlog = this.#backlogs.get(member.filter);
-    if (!backlog?.takesMessages || member.qos === 0 || member.isSuspended) return undefined;
+    if (!this.keepsMessagesFor(member)) return undefined;
+    const backlog = this.#backlogs.get(member.filter)!;
     const hasWork = !backlog.isEmpty || backlog.roster.sessions.some(({ load }) => load > 0);
     if (!hasWork && this.#context.homes?.isAlone !== false) return undefined;
     return this.#addFormer(member.receiver, member.filter, member);
+  }
+
+  /** Whether a subscription is that of a worker whose messages wait for it after an UNSUBSCRIBE. */
+  keepsMessagesFor({ filter, qos, isSuspended }: Subscription): boolean {
+    return this.#backlogs.get(filter)?.takesMessages === true && qos > 0 && !isSuspended;
   }
 
   /** Call this once a second, after recovery. */

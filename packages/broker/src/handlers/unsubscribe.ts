@@ -113,11 +113,14 @@ function unsubscribe(
 }
 
 /** Whether another home may still hold an acknowledged message that the subscription must get. */
-function mayBeOwed({ homes }: UnsubscribeContext, subscription: Subscription<Session>): boolean {
+function mayBeOwed(
+  { homes, groups }: UnsubscribeContext,
+  subscription: Subscription<Session>,
+): boolean {
   const { qos, receiver: session } = subscription;
   // A stream or a work queue keeps its messages without the subscription.
   if (homes === null || homes.isAlone || session.feeds?.of(subscription)) return false;
-  return qos > 0 || homes.catchingUp !== null;
+  return homes.catchingUp !== null || (qos > 0 && !groups.keepsMessagesFor(subscription));
 }
 
 /** Removes subscriptions once the other homes' messages have come, even if the client has left. */
