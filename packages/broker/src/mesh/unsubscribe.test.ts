@@ -2,15 +2,17 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { PacketType, type SubscribePacket } from '@godwit/protocol';
+import { plannedMoves, setHomes, shareOf } from '../shares/share-map.ts';
 import { numbers, published, textsAt } from '../testing/mesh-clients.ts';
 import { meshWorld, type WorldOptions } from '../testing/mesh-world.ts';
-import { arrivedAt, subscribe, textOf } from '../testing/test-broker.ts';
+import { arrivedAt, publishOf, subscribe, textOf } from '../testing/test-broker.ts';
 
+type Options = WorldOptions & { filter?: string; isStored?: boolean; qos?: 0 | 1 | 2 };
 type Scene = Awaited<ReturnType<typeof scene>>;
 
 /** A publisher on home a, and a client on home b that has subscribed to `filter`. */
-async function scene({ filter = 't/#', isStored = true, qos = 1 as 0 | 1 | 2, ...options } = {}) {
-  const world = await meshWorld(['a', 'b', 'c'], options as WorldOptions);
+async function scene({ filter = 't/#', isStored = true, qos = 1, ...options }: Options = {}) {
+  const world = await meshWorld(['a', 'b', 'c'], options);
   const id = world.keyOn('b', 'sub');
   const publisher = await world.connected(world.keyOn('a', 'pub'));
   const subscriber = await (isStored ? world.lasting(id) : world.connected(id));
@@ -58,7 +60,7 @@ const delays: Record<string, (scene: Scene) => Promise<() => unknown>> = {
   },
 };
 
-const subscribers: Record<string, Parameters<typeof scene>[0] & WorldOptions> = {
+const subscribers: Record<string, Options> = {
   'a stored session': {},
   'a session in memory': { isStored: false },
   'a subscription with QoS 2': { qos: 2 },
@@ -69,7 +71,7 @@ const subscribers: Record<string, Parameters<typeof scene>[0] & WorldOptions> = 
 for (const [who, options] of Object.entries(subscribers)) {
   for (const [why, delay] of Object.entries(delays)) {
     test(`${who} gets the messages from before its UNSUBSCRIBE, although ${why}`, async () => {
-      const found = await scene({ ...options });
+      const found = await scene(options);
       const goOn = await delay(found);
       await found.leave();
       await found.world.clock.advance(300);
@@ -86,7 +88,7 @@ for (const [who, options] of Object.entries(subscribers)) {
 }
 
 /** The subscriber has sent an UNSUBSCRIBE, which waits for three messages on a slow link. */
-async function waiting(options?: Parameters<typeof scene>[0] & WorldOptions, filters?: string[]) {
+async function waiting(options?: Options, filters?: string[]) {
   const found = await scene(options);
   await delays['the link is slow'](found);
   await found.leave(filters);
@@ -153,6 +155,15 @@ for (const [who, options] of [
   });
 }
 
+test('a worker of a work queue need not wait', async () => {
+  const world = await meshWorld(['0', '1'], { broker: { queues: [{ name: 'q', filter: 'q/#' }] } });
+  const worker = await world.connected(world.keyOn('0', 'worker'));
+  await subscribe(worker, '$queue/q', { qos: 1 });
+  world.silence();
+  worker.send({ type: PacketType.unsubscribe, packetId: 1, filters: ['$queue/q'] });
+  await worker.expect({ type: PacketType.unsuback, reasonCodes: [0] });
+});
+
 test('it takes effect, and is stored, although its connection has ended', async () => {
   const { world, id, publisher } = await waiting();
   const successor = await world.lasting(id);
@@ -208,6 +219,38 @@ test('a stop of its home calls it off, so the messages still find the subscripti
   world.crash('b');
   await world.heal();
   assert.deepEqual(await textsAt(await world.lasting(id)), numbers(3));
+});
+
+test('a move of its session calls it off, because the new home may have copied the session', async () => {
+  const left: string[] = [];
+  const hooks = { onUnsubscribe: (_: unknown, filter: string) => void left.push(filter) };
+  const world = await meshWorld(['a', 'b', 'c'], {
+    broker: { hooks },
+    mesh: { sharesPerMove: 1024 },
+  });
+  const [first] = plannedMoves({ ...world.map, leaving: ['b'] });
+  const id = numbers(100).find(key => first.shares.includes(shareOf(key)))!;
+  const subscriber = await world.lasting(id);
+  await subscribe(subscriber, 't/#', { qos: 1 });
+  // The disk of the third home holds up the UNSUBSCRIBE, but not the beginning of the move.
+  const third = first.to === 'a' ? 'c' : 'a';
+  const publisher = await world.connected(world.keyOn(third, 'pub'));
+  const disk = world.engines.get(third)!;
+  disk.isAutomatic = false;
+  publisher.send(publishOf('t/1', '0', { qos: 1 }));
+  await world.clock.settle();
+  subscriber.send({ type: PacketType.unsubscribe, packetId: 1, filters: ['t/#'] });
+  await world.clock.settle();
+  await setHomes(world.store, ['a', 'c']);
+  await world.brokers.get('b')!.mesh!.refresh();
+  await world.clock.advance(500);
+  assert.ok(subscriber.isClosed);
+  disk.isAutomatic = true;
+  disk.sync();
+  await world.heal();
+  await published(await world.connected('other'), 't/1', '1');
+  assert.deepEqual(await textsAt(await world.lasting(id)), numbers(2));
+  assert.deepEqual(left, []);
 });
 
 /** Home b starts, and gets an UNSUBSCRIBE before it gets the three messages that it has missed. */
