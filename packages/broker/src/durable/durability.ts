@@ -65,6 +65,8 @@ export class Durability implements SessionStorage<Session> {
   readonly #scratch: Uint8Array;
   /** The callbacks that wait for room in the log, by waiter. */
   #waiting: Map<object, () => void>;
+  /** The waiters have been told in this turn that there is room. */
+  #isRetrying = false;
   /** The data format allows sessions with a qualified key. */
   takesNamesakes = false;
   /** The stored data is loaded. */
@@ -120,6 +122,11 @@ export class Durability implements SessionStorage<Session> {
   /** Nothing more can be stored for now. */
   get isFull(): boolean {
     return this.#health === 'full' || this.acceptor.isFull;
+  }
+
+  /** Whether a message that the full log has refused may still join the queues that it was routed to. */
+  get mayRetry(): boolean {
+    return this.isFull || this.#isRetrying;
   }
 
   /**
@@ -364,6 +371,12 @@ export class Durability implements SessionStorage<Session> {
   #hasRoom(): void {
     this.acceptor.isFull = false;
     if (this.#health === 'full') return;
+    if (this.#waiting.size > 0) {
+      this.#isRetrying = true;
+      this.#context.clock.defer(() => {
+        this.#isRetrying = false;
+      });
+    }
     this.#retained.retry();
     this.wills.retry();
     this.records.retry();

@@ -22,6 +22,8 @@ export interface SessionStorage<Session> extends FeedStorage, WillStorage {
   save(session: Session, canJoin?: boolean): Promise<void>;
   /** Removes a session. `isReplaced`: a new session takes over its record. */
   end(session: Session, isReplaced: boolean): void;
+  /** Whether a message that the full log has refused may still join a session's queue. */
+  readonly mayRetry: boolean;
   /** Removes the records of revoked subscriptions. */
   forgetWithdrawn(session: Session, filters: Iterable<string>): void;
 }

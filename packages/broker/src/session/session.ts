@@ -271,9 +271,10 @@ export class Session extends Deadline implements SharedReceiver, QueueOwner {
     return this.#withdrawn === null ? none : this.#withdrawn.filters;
   }
 
-  /** Forgets revoked subscriptions if no message is queued or in flight. */
+  /** Forgets revoked subscriptions if no message is queued, in flight, or waiting for the disk. */
   forgetWithdrawn(): void {
     if (this.#withdrawn === null || this.load > 0) return;
+    if (this.durable !== null && this.context.durability!.mayRetry) return;
     const { filters } = this.#withdrawn;
     this.#withdrawn = null;
     if (this.durable !== null) this.context.durability!.forgetWithdrawn(this, filters);
