@@ -44,10 +44,12 @@ export const deliveryCases: readonly ConformanceCase[] = [
     title: 'messages of a client to a topic come in their order, with any QoS',
     async run(t) {
       for (const qos of t.everyQoS) {
+        // Each round has its own topic, because a cluster may still route the messages of the last.
+        const topic = t.topic(`news-${qos}`);
         const subscriber = await t.connect();
         const publisher = await t.connect();
-        await subscriber.subscribe(t.topic('news'));
-        for (const text of texts) await publisher.publish(t.topic('news'), text, { qos });
+        await subscriber.subscribe(topic);
+        for (const text of texts) await publisher.publish(topic, text, { qos });
         deepEqual((await collectMessages(t, subscriber, publisher)).map(textOf), texts);
       }
     },
@@ -84,10 +86,11 @@ export const deliveryCases: readonly ConformanceCase[] = [
         [1, 2],
         [3, 1],
       ] as const) {
+        const topic = t.topic(`news-${receiveMaximum}-${qos}`);
         const subscriber = await t.connect({ properties: { receiveMaximum } });
         const publisher = await t.connect();
-        await subscriber.subscribe(t.topic('news'));
-        for (const text of texts) await publisher.publish(t.topic('news'), text, { qos });
+        await subscriber.subscribe(topic);
+        for (const text of texts) await publisher.publish(topic, text, { qos });
         const messages = [];
         while (messages.length < texts.length) messages.push(await subscriber.receive({ qos }));
         deepEqual(messages.map(textOf), texts);

@@ -103,11 +103,12 @@ export const disconnectCases: readonly ConformanceCase[] = [
     title: "after the server's DISCONNECT nothing more comes, and the server closes",
     async run(t) {
       const publisher = await t.connect();
-      for (const provoke of provocations) {
+      for (const [round, provoke] of provocations.entries()) {
+        const topic = t.topic(`news-${round}`);
         const client = await t.connect();
-        await client.subscribe(t.topic('news'));
+        await client.subscribe(topic);
         await provoke(t, client);
-        await publisher.publish(t.topic('news'), 'hello', { qos: 1 });
+        await publisher.publish(topic, 'hello', { qos: 1 });
         let packet = await client.next();
         if (packet?.type === PacketType.publish) packet = await client.next();
         if (packet === null) continue;

@@ -43,11 +43,12 @@ export const publishOverlapCases: readonly ConformanceCase[] = [
       ];
       const publisher = await t.connect();
       for (const [one, two, three] of orders) {
+        const house = t.topic(`house-${one}${two}${three}`);
         const subscriber = await t.connect();
-        await subscriber.subscribe(t.topic('house/lamp'), { qos: one });
-        await subscriber.subscribe(t.topic('house/+'), { qos: two });
-        await subscriber.subscribe(t.topic('house/#'), { qos: three });
-        await publisher.publish(t.topic('house/lamp'), 'on', { qos: 2 });
+        await subscriber.subscribe(`${house}/lamp`, { qos: one });
+        await subscriber.subscribe(`${house}/+`, { qos: two });
+        await subscriber.subscribe(`${house}/#`, { qos: three });
+        await publisher.publish(`${house}/lamp`, 'on', { qos: 2 });
         const came = (await collectMessages(t, subscriber, publisher)).map(({ qos }) => qos);
         const asked = [one, two, three].sort();
         if (came.length === 1) deepEqual(came, [Math.max(...asked)]);
