@@ -65,7 +65,7 @@ export class Durability implements SessionStorage<Session> {
   readonly #scratch: Uint8Array;
   /** The callbacks that wait for room in the log, by waiter. */
   #waiting: Map<object, () => void>;
-  /** The waiters have been told in this turn that there is room. */
+  /** The log has room again since this turn, so the messages that it refused are about to be stored. */
   #isRetrying = false;
   /** The data format allows sessions with a qualified key. */
   takesNamesakes = false;

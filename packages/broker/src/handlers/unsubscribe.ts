@@ -35,7 +35,7 @@ interface Answers {
   readonly removals: Promise<void>[];
   /** The wait for the other homes' messages, which all parts of the packet share. */
   received?: Promise<boolean>;
-  /** Resolves when the subscriptions that wait for those messages are removed. */
+  /** Resolves when the subscriptions that wait for other homes' messages are removed. */
   postponed?: Promise<void>;
 }
 
