@@ -160,7 +160,11 @@ export class AcceptLane implements Lane {
 
   /** The bytes of a written entry that is not accepted yet; null for any other entry. */
   viewWritten(position: number, address: number, length: number): Uint8Array | null {
-    const batch = this.#unsynced.findLast(({ first }) => first <= position);
+    const under = this.#batch;
+    const batch =
+      under !== null && position >= under.first
+        ? under
+        : this.#unsynced.findLast(({ first }) => first <= position);
     if (batch === undefined || position > batch.last) return null;
     return batch.writer.view(address - batch.bodyAddress, length);
   }
@@ -302,6 +306,8 @@ export class AcceptLane implements Lane {
     log.retire(this.#deadSegments);
     this.#onRoom();
     if ((this.#parked || this.#reserveFull) && !log.lacksRoom) this.roomIsBack();
+    // An entry is read from its batch until it is accepted, so it must keep its address until then.
+    if (this.#written > this.#accepted) return;
     if (log.lacksRoom) cleaner.considerWithin(log.reserveBytes);
     else cleaner.consider();
   }

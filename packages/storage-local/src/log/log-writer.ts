@@ -22,10 +22,13 @@ export class LogWriter {
   #end: number;
   /** The buffer offset up to which this writer may write. */
   #limit: number;
+  /** Another record has taken the rest of this buffer. */
+  #isFollowed = false;
 
   /** Shares the buffer of `before` if that is sealed and has room; otherwise uses a new buffer. */
   constructor(before: LogWriter | null = null) {
     const after = before?.roomAfter() ?? { bytes: EMPTY, at: 0 };
+    if (after.bytes !== EMPTY) before!.#isFollowed = true;
     this.#bytes = after.bytes;
     this.#start = after.at;
     this.#end = after.at + RECORD_HEADER_BYTES;
@@ -53,8 +56,15 @@ export class LogWriter {
     return this.#bytes.subarray(this.#start, this.#end);
   }
 
-  /** A view of part of the body. It stays valid when the record grows. */
+  /**
+   * A view of part of the body. It stays valid when the record grows.
+   * @throws RangeError outside the body, where the buffer holds other records or uninitialised memory
+   */
   view(at: number, length: number): Uint8Array {
+    if (!(at >= 0 && at + length <= this.bodyBytes))
+      throw new RangeError(
+        `${length} bytes at ${at} are outside a record of ${this.bodyBytes} bytes`,
+      );
     const from = this.#bytes.byteOffset + this.#start + RECORD_HEADER_BYTES + at;
     return new Uint8Array(this.#bytes.buffer, from, length);
   }
@@ -125,9 +135,12 @@ export class LogWriter {
     this.#bytes.write(value, at, length, 'utf8');
   }
 
-  /** Where a record that follows may be written. The block of a large record is not shared. */
+  /**
+   * Where a record that follows may be written. A buffer's rest is lent only once, although a record
+   * is sealed again after a full disk. The block of a large record is not shared.
+   */
   roomAfter(): { readonly bytes: Buffer; readonly at: number } | null {
-    if (this.#bytes.length > BLOCK_BYTES) return null;
+    if (this.#isFollowed || this.#bytes.length > BLOCK_BYTES) return null;
     const sealed = this.#limit === this.#end;
     if (!sealed || this.#bytes.length - this.#end < LEFT_BYTES_MIN) return null;
     return { bytes: this.#bytes, at: this.#end };
@@ -151,6 +164,7 @@ export class LogWriter {
     this.#start = 0;
     this.#end = used;
     this.#limit = size;
+    this.#isFollowed = false;
   }
 }
 
