@@ -5,6 +5,7 @@
 import type { IncomingMessage, Server } from 'node:http';
 import type { Duplex } from 'node:stream';
 import { type Clock, systemClock, warnOnce } from '@godwit/runtime';
+import { reservedFiles } from '@godwit/runtime/open-files';
 import { type ByteStream, memoryPair } from '@godwit/transport';
 import { handleWebSocketUpgrade, refuseUpgrade, upgradedStream } from '@godwit/transport/internal';
 import {
@@ -177,7 +178,9 @@ export class EmbeddedBroker extends Broker implements AsyncDisposable {
         throw new TypeError("url: expected a URL, as in broker.listen('mqtt://127.0.0.1:1883')");
       const listener = await listenUrl(
         new URL(url),
-        this.#recording(options),
+        Object.assign(this.#recording(options), {
+          reservedFiles: options.reservedFiles ?? reservedFiles,
+        }),
         this.#entranceFor(options),
       );
       const close = (): Promise<void> => {

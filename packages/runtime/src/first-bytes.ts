@@ -5,6 +5,9 @@ type SpokenProtocol = 'TLS' | 'MQTT' | 'WebSocket' | 'HTTP' | 'the PROXY protoco
 /** The `reason` of a failed handshake whose client has only opened and closed the port. */
 export const sentNothing = 'closed without sending anything';
 
+/** Why a connection was closed that would have taken one of the last file descriptors. */
+export const noSpareFiles = 'the limit on open files is reached';
+
 /** Why a connection failed whose client may have checked the certificate only after the handshake. */
 export const closedAfterTls = 'closed right after TLS was set up';
 

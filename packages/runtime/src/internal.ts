@@ -6,6 +6,7 @@ export { BoundedMap } from './bounded-map.ts';
 export { gatherStatus } from './call-guarded.ts';
 export {
   closedAfterTls,
+  noSpareFiles,
   sentNothing,
   spokenProtocol,
   triedText,

@@ -21,6 +21,7 @@ import { LocalAcceptLog } from './accept/local-accept-log.ts';
 import { type QuotaShare, SharedQuota } from './accept/shared-quota.ts';
 import type { DataDirectory } from './data-directory.ts';
 import { diskFailure } from './disk/disk-failure.ts';
+import { PatientDisk } from './disk/patient-disk.ts';
 import { Journal, type JournalEvents } from './journal.ts';
 import { completeLimits, type LocalLimits } from './local-limits.ts';
 import { LocalStats } from './local-stats.ts';
@@ -103,6 +104,7 @@ export class LocalEngine implements Engine {
   readonly #clock: Clock;
   readonly #random: Random;
   readonly #data: DataDirectory;
+  readonly #disk: PatientDisk;
   readonly #limits: LocalLimits;
   readonly #list: FileList;
   readonly #onDamage: LocalEngineOptions['onDamage'];
@@ -135,7 +137,9 @@ export class LocalEngine implements Engine {
     this.#clock = clock;
     this.#random = random;
     this.#data = data;
-    this.#list = new FileList(disk);
+    // A start fails instead of waiting, so that its error reaches the operator.
+    this.#disk = new PatientDisk(disk, () => (this.#phase === 'running' ? journal.pause() : null));
+    this.#list = new FileList(this.#disk);
     this.#onDamage = options.onDamage;
     this.#limits = completeLimits(options.limits ?? {});
     this.stats = stats;
@@ -190,7 +194,7 @@ export class LocalEngine implements Engine {
   }
 
   useFormat(format: number): Promise<void> {
-    return this.#data.useFormat(format);
+    return this.#disk.repeat(() => this.#data.useFormat(format));
   }
 
   start(): Promise<void> {
@@ -269,10 +273,10 @@ export class LocalEngine implements Engine {
     const list = await this.#list.load();
     if (list.isDamaged) this.#onDamage?.({ file: FILE_LIST, count: 0 });
     await list.beginRun();
-    const accepts = await openSegments(disk, LogName.accept, list);
+    const accepts = await openSegments(this.#disk, LogName.accept, list);
     this.#acceptStore.open(accepts);
     const state = this.#stateStore;
-    const begun = await openSegments(disk, LogName.state, list);
+    const begun = await openSegments(this.#disk, LogName.state, list);
     await readSegments(disk, begun, list, state.set, (record, address) =>
       state.restore(record, address),
     );
@@ -302,7 +306,7 @@ export class LocalEngine implements Engine {
     const isAccept = prefix === LogName.accept;
     return new SegmentedLog({
       list: this.#list,
-      disk: this.#data.disk,
+      disk: this.#disk,
       random: this.#random,
       clock: this.#clock,
       stats,
@@ -318,7 +322,7 @@ export class LocalEngine implements Engine {
 
   #newStreams(): LocalStreams {
     return new LocalStreams({
-      disk: this.#data.disk,
+      disk: this.#disk,
       list: this.#list,
       random: this.#random,
       isRunning: () => this.#phase === 'running',
@@ -397,7 +401,9 @@ export class LocalEngine implements Engine {
   #report(): void {
     if (this.#phase !== 'running') return;
     const full = this.#acceptLog.refusing || this.#stateLane.refusing;
-    this.#tell(this.#stalled ? 'stalled' : full ? 'full' : 'ready', null);
+    const health = this.#stalled ? 'stalled' : full ? 'full' : 'ready';
+    const { shortage } = this.#disk;
+    this.#tell(health, health === 'ready' || shortage === null ? null : diskFailure(shortage));
   }
 
   #tell(health: EngineHealth, error: EngineError | null): void {

@@ -18,7 +18,10 @@ export type Durability = 'disk' | 'quorum';
  */
 export type EngineHealth = 'ready' | 'full' | 'stalled' | 'failed';
 
-/** Called on each health change, starting with `ready`. `error` is the cause of a failure. */
+/**
+ * Called on each health change, starting with `ready`. `error` is the cause of a failure, or the
+ * shortage that holds up a `full` or `stalled` engine, such as one of file descriptors.
+ */
 export type HealthListener = (health: EngineHealth, error: EngineError | null) => void;
 
 /**

@@ -4,7 +4,7 @@ import { once } from 'node:events';
 import { type AddressInfo, createServer } from 'node:net';
 import { type Clock, callGuarded, systemClock, type Timer, warnOnce } from '@godwit/runtime';
 import type { ByteStream, Listener } from '@godwit/transport';
-import { guardOnStream, listenOnEveryAddress } from '@godwit/transport/internal';
+import { guardOnStream, listenOnEveryAddress, refuseInReserve } from '@godwit/transport/internal';
 import type { ListenPortOptions } from '@godwit/transport/node';
 import { loadSockets } from './load-sockets.ts';
 import { NativeStream } from './native-stream.ts';
@@ -60,7 +60,14 @@ async function listenOnAddress(
   const adopted = sockets.native.adopt(bound);
   server.close();
   if (adopted < 0) throw systemError(adopted, 'listen');
-  const acceptor = new Acceptor(sockets, adopted, onSocket, options);
+  const admit: OnSocket = (fd, remoteAddress, remotePort) => {
+    const close = (): string => {
+      sockets.native.close(fd);
+      return remoteAddress;
+    };
+    if (!refuseInReserve(fd, options, close)) onSocket(fd, remoteAddress, remotePort);
+  };
+  const acceptor = new Acceptor(sockets, adopted, admit, options);
   return {
     address: address.includes(':') ? `[${address}]:${boundPort}` : `${address}:${boundPort}`,
     port: boundPort,

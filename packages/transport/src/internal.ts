@@ -7,6 +7,7 @@ export { proxyFault } from './proxy/proxy-address.ts';
 export { proxyAgent } from './proxy/proxy-agent.ts';
 export { openTunnel } from './proxy/tunnel.ts';
 export { listenOnEveryAddress } from './socket/every-address.ts';
+export { refuseInReserve } from './socket/file-reserve.ts';
 export { handshakesMaxDefault } from './socket/pending-handshakes.ts';
 export { guardOnStream } from './stream/guard-on-stream.ts';
 export { Networks } from './stream/networks.ts';

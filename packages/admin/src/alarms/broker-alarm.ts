@@ -44,7 +44,7 @@ const nextSteps: Readonly<Record<Exclude<AlarmName, 'queue'>, string>> = {
   tenant: 'see "godwit ctl tenants"',
 };
 const stepForStall =
-  'in a cluster, run "godwit cluster status", which names a full network or a sick machine; on a single broker, find out what slows its disk';
+  'in a cluster, run "godwit cluster status", which names a full network or a sick machine; on a single broker, read the log, and find out what slows its disk';
 const stepForUsers =
   'see "godwit ctl users --expiring", and run "godwit ctl issue-certificate NAME", or revoke a certificate that is out of use';
 const stepAtLimit =

@@ -4,6 +4,7 @@
  */
 import type { Server } from 'node:http';
 import type { Socket } from 'node:net';
+import { isReservedFile, reservedFiles } from '@godwit/runtime/open-files';
 
 export function boundConnections(server: Server, connectionsMax: number): void {
   let open = 0;
@@ -16,9 +17,16 @@ export function boundConnections(server: Server, connectionsMax: number): void {
       open -= 1;
       idle.delete(socket);
     });
-    if (open <= connectionsMax) return;
+    // Half of the file descriptors that clients leave free stay free for the storage.
+    const fd = (socket as { _handle?: { fd: number } })._handle?.fd ?? -1;
+    const isReserved = isReservedFile(fd, reservedFiles / 2);
+    if (open <= connectionsMax && !isReserved) return;
     const [longest] = idle;
+    // A burst of connections comes before any event of a close.
+    idle.delete(longest);
     longest.destroy();
+    // The caller's next attempt gets the descriptor that has just come free.
+    if (isReserved) socket.destroy();
   });
   server.on('request', ({ socket }, response) => {
     idle.delete(socket);

@@ -102,12 +102,12 @@ export class Durability implements SessionStorage<Session> {
     context.memory.addCache(bytesMax => accepts.fitCache?.(bytesMax) ?? 0);
     context.memory.addCache(bytesMax => broadcasts.fit(bytesMax));
     accepts.onDrain(() => this.#hasRoom());
-    engine.onHealth(health => {
+    engine.onHealth((health, cause) => {
       this.#health = health;
       if (health === 'failed') this.acceptor.hasFailed = true;
       context.clock.defer(() =>
         context.hookRunner.notify('onStorageHealth', null, () =>
-          context.hooks.onStorageHealth?.(health),
+          context.hooks.onStorageHealth?.(health, cause ?? undefined),
         ),
       );
       if (health === 'ready') this.#hasRoom();

@@ -87,8 +87,8 @@ export interface Hooks {
   onQueueAlarm?(alarm: QueueAlarm): void;
   /** The memory budget has refused these kinds of data in the last second. */
   onMemoryFull?(holders: readonly string[]): void;
-  /** The storage engine's health has changed, for example to `full`. */
-  onStorageHealth?(health: EngineHealth): void;
+  /** The storage engine's health has changed, for example to `full`. `cause` is the system's error, if known. */
+  onStorageHealth?(health: EngineHealth, cause?: Error): void;
   /**
    * A message or will has a topic with a control character, which `topics.controlCharacters`
    * allows. `client` is null for a message that no client has published.

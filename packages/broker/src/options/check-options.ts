@@ -165,7 +165,7 @@ export const entranceNames: readonly string[] = Object.keys({
 } satisfies Record<keyof EntranceOptions, true>);
 const listenerNames = [
   ...entranceNames,
-  ...['allowsOrigin', 'forwardedFor', 'messageBytesMax', 'path', 'proxyProtocol'],
+  ...['allowsOrigin', 'forwardedFor', 'messageBytesMax', 'path', 'proxyProtocol', 'reservedFiles'],
   ...['backlog', 'handshakesMax', 'handshakeTimeoutMs', 'onAcceptError', 'onHandshakeError'],
 ];
 /** The options without which a listener admits more clients, or lets them do more. */

@@ -142,7 +142,7 @@ export const causes: Readonly<Record<RefusalCause, CauseInfo>> = {
   connections: {
     reason: 'Too many connections are open.',
     advice:
-      'Raise limits.connectionsMax, limits.connectionsPerAddressMax or the limit of the listener.',
+      'Raise limits.connectionsMax, limits.connectionsPerAddressMax, the limit of the listener or the limit on open files.',
   },
   connect_rate: {
     reason: 'Too many clients connect per second.',

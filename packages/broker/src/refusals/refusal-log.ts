@@ -5,7 +5,7 @@
 
 import { ReasonCode } from '@godwit/protocol';
 import { type Clock, callGuarded, warnOnce } from '@godwit/runtime';
-import { BoundedMap, closedAfterTls, sentNothing } from '@godwit/runtime/internal';
+import { BoundedMap, closedAfterTls, noSpareFiles, sentNothing } from '@godwit/runtime/internal';
 import { EventRecord } from '../events/event-record.ts';
 import { type EventSection, entriesMax, type SectionRules } from '../events/event-section.ts';
 import { clientKey, qualifiedName } from '../shares/qualified-name.ts';
@@ -225,9 +225,10 @@ export class RefusalLog {
     return cause;
   }
 
-  /** Records a connection that failed in its PROXY, TLS or WebSocket handshake, unless it was a health check. */
+  /** Records a connection that its listener has closed, as in a failed TLS handshake, unless it was a health check. */
   failedHandshake(remoteAddress: string, detail: string): void {
-    if (detail !== sentNothing) this.closedEarly(remoteAddress, 'handshake', detail);
+    const cause = detail.includes(noSpareFiles) ? 'connections' : 'handshake';
+    if (detail !== sentNothing) this.closedEarly(remoteAddress, cause, detail);
   }
 
   /** Records a connection that was closed before its CONNECT. */

@@ -2,6 +2,7 @@
 
 import { resolve } from 'node:path';
 import { affordable } from '@godwit/runtime/memory';
+import { reservedFiles } from '@godwit/runtime/open-files';
 import type { ByteStream } from '@godwit/transport';
 import { handshakesMaxDefault } from '@godwit/transport/internal';
 import { listenUnix, type TlsServerOptions } from '@godwit/transport/node';
@@ -49,12 +50,19 @@ export function handshakesMaxOf({
 
 /** @throws Error from the system or OpenSSL */
 export async function bindListener(
-  config: ListenerConfig,
+  config: ListenerConfig & { readonly isLinkPort?: boolean },
   { tls, log, onStream, ...rest }: BindOptions,
 ): Promise<BoundListener> {
-  const { type, host, port, fd, backlog, proxyProtocol, handshakeTimeoutMs } = config;
+  const { type, host, port, fd, backlog, proxyProtocol, handshakeTimeoutMs, isLinkPort } = config;
   const handshakes = { proxyProtocol, handshakeTimeoutMs, handshakesMax: handshakesMaxOf(config) };
-  const options = { host, port, fd, backlog, ipv6Only: config.ipv6Only, ...handshakes, ...rest };
+  const place = { host, port, fd, backlog, ipv6Only: config.ipv6Only };
+  // The links of a cluster must not wait for clients to leave.
+  const options = {
+    ...place,
+    ...handshakes,
+    reservedFiles: isLinkPort ? 0 : reservedFiles,
+    ...rest,
+  };
   switch (type) {
     case 'mqtt': {
       const listener = await openTcp(config.driver, options, log, onStream);

@@ -1,6 +1,7 @@
 /** Opens a listener of any type from its configuration. */
 
 import type { CertificateInfo } from '@godwit/admin';
+import { noSpareFiles } from '@godwit/runtime/internal';
 import type { ByteStream } from '@godwit/transport';
 import type { TlsServerOptions } from '@godwit/transport/node';
 import type { ListenerConfig } from '../config/config.ts';
@@ -44,7 +45,7 @@ export async function openListener(
       often.write('error', 'cannot accept a connection', { error: error.message });
     },
     onHandshakeError(error, remoteAddress) {
-      metrics.handshakesFailed += 1;
+      if (!error.message.startsWith(noSpareFiles)) metrics.handshakesFailed += 1;
       const advice = originAdvice(error);
       onHandshakeError?.(advice ? new Error(`${error.message}; ${advice}`) : error, remoteAddress);
       const fields = { type, remoteAddress, error: error.message };

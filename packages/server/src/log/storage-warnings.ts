@@ -18,7 +18,8 @@ export function storageWarnings(
   log: FrequentLog,
   clock: Clock,
 ): Pick<Hooks, 'onQueueAlarm' | 'onMemoryFull' | 'onStorageHealth'> {
-  let isFull = false;
+  /** The line for the end of the storage's present trouble; null if it has none. */
+  let recoveryText: string | null = null;
   const quietUntilMs = new Map<string, number>();
   return {
     onQueueAlarm: ({ level, ...fields }) => log.write('warn', queueTexts[level], fields),
@@ -28,11 +29,17 @@ export function storageWarnings(
       for (const holder of holders) quietUntilMs.set(holder, nowMs + memoryRepeatMs);
       log.write('warn', memoryText, { holders: holders.join(',') });
     },
-    onStorageHealth(health) {
-      if (health !== (isFull ? 'ready' : 'full')) return;
-      isFull = !isFull;
-      if (isFull) log.write('warn', fullText, {});
-      else log.write('info', 'storage has free space again', {});
+    onStorageHealth(health, cause) {
+      if (health === 'ready' && recoveryText !== null) {
+        log.write('info', recoveryText, {});
+        recoveryText = null;
+      } else if (health !== 'failed' && cause !== undefined) {
+        log.write('warn', 'storage waits, and will go on by itself', { error: cause.message });
+        recoveryText = 'storage works again';
+      } else if (health === 'full' && recoveryText === null) {
+        log.write('warn', fullText, {});
+        recoveryText = 'storage has free space again';
+      }
     },
   };
 }

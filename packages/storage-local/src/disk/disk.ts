@@ -77,3 +77,13 @@ export function saysFull(error: unknown): boolean {
   const code = (error as { code?: unknown } | null)?.code;
   return code === 'ENOSPC' || code === 'EDQUOT';
 }
+
+/** Out of file descriptors in the process or the system, out of kernel memory, or told to try again. */
+const shortageCodes = ['EMFILE', 'ENFILE', 'ENOMEM', 'ENOBUFS', 'EAGAIN', 'EINTR'];
+
+/** Whether an error, or its cause, passes by itself. That never holds for a failed sync. */
+export function saysShortage(error: unknown): boolean {
+  const { code, syscall, cause } = Object(error);
+  if (cause !== undefined) return saysShortage(cause);
+  return shortageCodes.includes(code) && syscall !== 'fsync' && syscall !== 'fdatasync';
+}

@@ -40,6 +40,8 @@ export class SimulatedDisk implements Disk {
   bytesMax: number;
   /** How long each call takes, at most, in milliseconds. */
   latencyMaxMs = 0;
+  /** While set, such as to `EMFILE`, each call that needs a file descriptor fails with this code. */
+  shortage: string | null = null;
   /** Calls since the beginning. */
   calls = 0;
   /** The call with this number (see `calls`) fails with `EIO` if it writes or syncs. */
@@ -94,6 +96,7 @@ export class SimulatedDisk implements Disk {
 
   open(name: string, create: boolean): Promise<DiskFile> {
     return this.#call(() => {
+      this.#needDescriptor();
       let file = this.#files.get(name);
       if (create) {
         if (file !== undefined) throw systemError('EEXIST', name);
@@ -109,7 +112,10 @@ export class SimulatedDisk implements Disk {
   }
 
   list(): Promise<string[]> {
-    return this.#call(() => [...this.#files.keys()].sort());
+    return this.#call(() => {
+      this.#needDescriptor();
+      return [...this.#files.keys()].sort();
+    });
   }
 
   rename(from: string, to: string): Promise<void> {
@@ -122,6 +128,7 @@ export class SimulatedDisk implements Disk {
 
   syncDirectory(): Promise<void> {
     return this.#call(() => {
+      this.#needDescriptor();
       this.#mayFail();
       this.#syncedFiles = new Map(this.#files);
       this.#changes = [];
@@ -190,6 +197,10 @@ export class SimulatedDisk implements Disk {
     if (this.latencyMaxMs === 0) return undefined;
     const delayMs = this.#random.uint32() % (this.latencyMaxMs + 1);
     return new Promise(resolve => this.#clock.after(delayMs, resolve));
+  }
+
+  #needDescriptor(): void {
+    if (this.shortage !== null) throw systemError(this.shortage, 'open');
   }
 
   #mayFail(): void {

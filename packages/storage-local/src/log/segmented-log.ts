@@ -6,7 +6,8 @@
 
 import assert from 'node:assert/strict';
 import type { Clock, Random } from '@godwit/runtime';
-import { type Disk, type DiskFile, type SyncingFile, saysFull } from '../disk/disk.ts';
+import { type DiskFile, type SyncingFile, saysFull, saysShortage } from '../disk/disk.ts';
+import type { PatientDisk } from '../disk/patient-disk.ts';
 import type { LocalStats } from '../local-stats.ts';
 import type { FileList, ListedFile } from './file-list.ts';
 import {
@@ -33,7 +34,7 @@ const TAIL_BYTES_MAX = 16 * 1024;
 
 /** Options of a `SegmentedLog`. */
 export interface SegmentedLogOptions {
-  readonly disk: Disk;
+  readonly disk: PatientDisk;
   readonly list: FileList;
   readonly random: Random;
   readonly clock: Clock;
@@ -46,7 +47,7 @@ export interface SegmentedLogOptions {
   readonly set: SegmentSet;
   /** Total size of the log's live items, in bytes. */
   readonly liveBytes: () => number;
-  /** Waits before retrying a write that failed on a full disk. */
+  /** Waits before the next attempt to allocate a segment on a full disk. */
   readonly pause: () => Promise<void>;
   /** Called when a full disk has free space again. */
   readonly onRoom: () => void;
@@ -180,18 +181,8 @@ export class SegmentedLog {
     const unsynced = beforeSync && this.synced ? record : this.#extendTail(record);
     const syncing = beforeSync && unsynced !== null ? this.#syncing : null;
     const sinceMs = syncing === null ? 0 : clock.monotonicMs();
-    for (;;) {
-      try {
-        if (syncing === null) await segment.file.write(record, segment.end);
-        else await syncing.write(unsynced!, segment.durableEnd);
-        break;
-      } catch (error) {
-        // Some file systems need free space even to overwrite zeros. A retry is safe, because the
-        // range held only zeros or the same bytes.
-        if (!saysFull(error)) throw error;
-        await this.#options.pause();
-      }
-    }
+    if (syncing === null) await this.#overwrite(segment.file, record, segment.end);
+    else await this.#overwrite(syncing, unsynced!, segment.durableEnd);
     const bodyAddress = segment.base + segment.end + RECORD_HEADER_BYTES;
     segment.addRecord(segment.end);
     segment.end += record.length;
@@ -257,6 +248,14 @@ export class SegmentedLog {
     if (this.#spare !== null) files.push(this.#spare.file.close());
     if (this.#syncing !== null) files.push(this.#syncing.close());
     await Promise.allSettled(files);
+  }
+
+  /**
+   * Some file systems need free space even to overwrite zeros. A retry is safe, because the range
+   * held only zeros or the same bytes.
+   */
+  #overwrite(file: SyncingFile, bytes: Uint8Array, at: number): Promise<void> {
+    return this.#options.disk.repeat(() => file.write(bytes, at), meansNoRoom);
   }
 
   /** Copies a record behind the unsynced records. @returns all of them, or null if they do not fit */
@@ -358,10 +357,9 @@ export class SegmentedLog {
       if (spare === null) {
         const number = this.#number + 1;
         const name = segmentName(prefix, number);
-        spare = { name, number, file: await disk.open(name, true), size: 0 };
+        spare = { name, number, file: await disk.tryCreate(name), size: 0 };
         // A failed create must not use up a number: recovery takes a gap for a lost file.
         this.#number = number;
-        await disk.syncDirectory();
       }
       await fillWithZeros(spare.file, spare.size, size, () => this.#isSpareUrgent);
       spare.size = Math.max(spare.size, size);
@@ -369,7 +367,7 @@ export class SegmentedLog {
       this.#spare = spare;
       return true;
     } catch (error) {
-      if (!saysFull(error)) {
+      if (!meansNoRoom(error)) {
         // A cluster's node goes on after this engine has failed, so the file must not stay open.
         await spare?.file.close().catch(() => {});
         throw error;
@@ -398,7 +396,7 @@ export class SegmentedLog {
       sequence,
       salt: this.#options.random.uint32(),
     };
-    await spare.file.write(encodeSegmentHeader(header), 0);
+    await this.#overwrite(spare.file, encodeSegmentHeader(header), 0);
     await spare.file.datasync();
     this.#listed = this.#options.list.set(spare.name, header, SEGMENT_HEADER_BYTES, sequence);
     await this.#options.list.save();
@@ -434,4 +432,9 @@ export class SegmentedLog {
       this.#retrying = false;
     }
   }
+}
+
+/** A log without a file descriptor acts as on a full disk, so it still takes the marks that free files. */
+function meansNoRoom(error: unknown): boolean {
+  return saysFull(error) || saysShortage(error);
 }

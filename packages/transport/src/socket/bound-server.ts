@@ -9,15 +9,15 @@ import { type AddressInfo, createServer, type ListenOptions, type Server } from 
 import { devNull } from 'node:os';
 import { callGuarded, warnOnce } from '@godwit/runtime';
 import type { Listener } from '../stream/byte-stream.ts';
+import { plainAddress } from '../stream/plain-address.ts';
 import { listenOnEveryAddress } from './every-address.ts';
+import { type ReserveOptions, refuseInReserve } from './file-reserve.ts';
 import type { ArrivalOptions, PendingHandshakes } from './pending-handshakes.ts';
 
 /** Options that every kind of listener has. */
-export interface AcceptOptions extends ArrivalOptions {
+export interface AcceptOptions extends ArrivalOptions, ReserveOptions {
   /** Connections that may wait to be accepted; 1,024 by default, cut to the system's bound. */
   readonly backlog?: number;
-  /** A connection could not be accepted, with the system's `code`, like `EMFILE`; more may be. */
-  readonly onAcceptError?: (error: Error) => void;
 }
 
 /** Options of listeners on TCP ports. */
@@ -90,9 +90,10 @@ export async function bindPath(
 
 async function bound(
   where: ListenOptions,
-  { backlog = 1024, onAcceptError }: AcceptOptions,
+  options: AcceptOptions,
   onHandle: (handle: Handle) => void,
 ): Promise<Server> {
+  const { backlog = 1024, onAcceptError } = options;
   requireNode();
   const server = createServer();
   await new Promise<void>((resolve, reject) => {
@@ -109,6 +110,8 @@ async function bound(
     ),
   );
   takeHandles(server, handle => {
+    const accepted = handle as AcceptedHandle;
+    if (refuseInReserve(accepted.fd, options, () => closeHandle(accepted))) return;
     if (onAcceptError !== undefined) checkDescriptors(error => server.emit('error', error));
     onHandle(handle);
   });
@@ -143,6 +146,21 @@ function checkDescriptors(report: (error: Error) => void): void {
 function closed(server: Server, handshakes?: PendingHandshakes): Promise<void> {
   handshakes?.close();
   return new Promise(resolve => void server.close(() => resolve()));
+}
+
+/** The part of an accepted handle that is needed to refuse it; not in node's documentation. */
+interface AcceptedHandle {
+  readonly fd: number;
+  getpeername?(into: { address?: string }): number;
+  close(): void;
+}
+
+/** @returns the address of the connection's client; empty on a Unix socket */
+function closeHandle(handle: AcceptedHandle): string {
+  const peer = { address: '' };
+  handle.getpeername?.(peer);
+  handle.close();
+  return plainAddress(peer.address);
 }
 
 /** The part of a server's handle that reports connections; not in node's documentation. */
