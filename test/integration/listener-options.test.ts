@@ -88,7 +88,7 @@ const admitsSeveral = async (site: Endpoint): Promise<boolean> =>
   (await Promise.all(Array.from({ length: 8 }, () => site.admits()))).every(Boolean);
 const foreignPage = { wsOptions: { origin: 'https://other.example' } };
 
-/** These options have tests of their own, below or in `@godwit/transport`. */
+/** These options have tests of their own, below, in `operate/open-files.test.ts` or in `@godwit/transport`. */
 type Apart =
   | 'tls'
   | 'mode'
@@ -99,6 +99,7 @@ type Apart =
   | 'handshakesMax'
   | 'onHandshakeError'
   | 'onAcceptError'
+  | 'reservedFiles'
   | 'backlog';
 
 const rows: { [Name in Exclude<keyof Options, Apart>]-?: Row<Options[Name]> } = {

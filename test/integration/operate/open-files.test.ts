@@ -10,7 +10,15 @@ const skip = process.platform !== 'linux';
 const filesMax = 300;
 const tls = 'cert = "@/cert.pem", key = "@/key.pem"';
 
-/** Each crowd opens sockets and says nothing, so it is stopped before any handshake. */
+/** Opens sockets that say nothing, so that no handshake ends. */
+const gather = (site: Site, url: string, count: number) =>
+  Array.from({ length: count }, () =>
+    site
+      .own(connect(Number(new URL(url).port), '127.0.0.1'), socket => void socket.destroy())
+      .on('error', () => {})
+      .resume(),
+  );
+
 const crowds = [
   { listener: 'type = "mqtt"' },
   { listener: 'type = "mqtt", driver = "node"' },
@@ -47,18 +55,11 @@ ${more}`,
     await away.endAsync();
     const sender = await site.connectTo(url);
 
-    const gather = (at: string, count: number) =>
-      Array.from({ length: count }, () =>
-        site
-          .own(connect(Number(new URL(at).port), '127.0.0.1'), socket => void socket.destroy())
-          .on('error', () => {})
-          .resume(),
-      );
-    const crowd = gather(crowded, filesMax);
+    const crowd = gather(site, crowded, filesMax);
     await until(() => crowd.filter(socket => socket.closed).length >= 64);
     await broker.says(/cannot accept a connection.*(limit on open files).*300/);
     if (crowdsAdmin) {
-      const callers = gather(admin, 100);
+      const callers = gather(site, admin, 100);
       await until(() => callers.filter(socket => socket.closed).length >= 64);
     }
     // These messages need several new files.
@@ -72,5 +73,33 @@ ${more}`,
     while (!(await site.connectTo(url, stored, received).catch(() => null)));
     await until(() => received.length === 100);
     assert.doesNotMatch(broker.output, /storage waits/);
+  });
+}
+
+for (const [reservedFiles, freeMin] of [
+  [undefined, 63],
+  [20, 19],
+] as const) {
+  test(`an embedded broker leaves ${freeMin + 1} files to its program`, { skip }, async t => {
+    const site = new Site(t);
+    const program = `import { openSync, closeSync } from 'node:fs';
+import { createBroker } from '@godwit/broker/node';
+const broker = await createBroker({ limits: { loopDelayMaxMs: 0, connectTimeoutMs: 300000 } });
+const onAcceptError = () => {
+  const files = [];
+  try {
+    for (;;) files.push(openSync('/dev/null'));
+  } catch {}
+  files.forEach(fd => closeSync(fd));
+  console.log('free', files.length);
+};
+const options = { reservedFiles: ${reservedFiles}, onAcceptError };
+console.log('port', (await broker.listen('mqtt://127.0.0.1:0', options)).port);`;
+    const node = [process.execPath, '--conditions=godwit-source', '--input-type=module', '-e'];
+    const limited = ['-c', `ulimit -n ${filesMax}; exec "$@"`, 'sh', ...node, program];
+    const broker = site.spawn('sh', limited, { cwd: import.meta.dirname });
+    gather(site, `mqtt://127.0.0.1:${await broker.says(/port (\d+)\n/)}`, filesMax);
+    const free = Number(await broker.says(/free (\d+)\n/));
+    assert.ok(free >= freeMin && free <= freeMin + 1, `${free} are free`);
   });
 }

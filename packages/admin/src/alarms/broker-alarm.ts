@@ -368,7 +368,10 @@ const kinds: { readonly [Code in BrokerAlarmCode]: AlarmKind<Code> } = {
   'storage-not-ready': {
     name: 'storage',
     severity: 'critical',
-    message: ({ state }) => `the storage ${state === 'failed' ? 'has' : 'is'} ${state}`,
+    message: ({ state }) =>
+      state === 'full'
+        ? 'the storage is full; retained QoS 0 messages are delivered, but their values are not stored until there is room'
+        : `the storage ${state === 'failed' ? 'has' : 'is'} ${state}`,
     nextStep: ({ state }) => (state === 'stalled' ? stepForStall : nextSteps.storage),
   },
 };

@@ -80,6 +80,8 @@ export class Acceptor {
   /** Position of the newest entry that autosave hands to its receivers before it is durable. */
   #earlyUpTo = 0;
   #isPassDue = false;
+  /** The message being written has been retained in memory for a while, and keeps that time. */
+  #isLate = false;
   /** The message whose receivers are being collected; null between messages. */
   #message: Message | null;
   /** Position of the newest entry, also if an earlier run wrote it. */
@@ -177,7 +179,8 @@ export class Acceptor {
     const timeMs = this.#needsTime ? this.arrivalMs || this.#context.clock.calendarMs() : 0;
     const hop = publisher?.isHome || publisher?.isGroup || packetId > packetIdMax ? packetId : 0;
     const id = hop === 0 ? packetId : 0;
-    if (retained) message.retainedAtSeconds = Math.floor(this.#context.clock.calendarMs() / 1000);
+    if (retained && !this.#isLate)
+      message.retainedAtSeconds = Math.floor(this.#context.clock.calendarMs() / 1000);
     const size = writer.write(message, targets, count, retained, inbound, id, willId, timeMs, hop);
     releaseSoon(writer, size);
     const holders = count + (retained ? 1 : 0) + (willId === 0 ? 0 : 1);
@@ -210,6 +213,19 @@ export class Acceptor {
       this.#count = 0;
     }
     return at === 0 ? Accepted.refused : Accepted.offered;
+  }
+
+  /** Like {@link commit} for a value that has been served from memory while the log was full. */
+  commitLate(message: Message, retained: boolean): Accepted {
+    this.#isLate = true;
+    const accepted = this.commit(message, retained, null, 0, 0);
+    this.#isLate = false;
+    return accepted;
+  }
+
+  /** Whether the {@link commit} that was just refused had a receiver other than a home. */
+  get hasMissedReceiver(): boolean {
+    return this.#receivers.some(({ isHome }, index) => index < this.#count && !isHome);
   }
 
   /**

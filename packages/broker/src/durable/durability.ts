@@ -28,6 +28,7 @@ import { Records, type RecordsContext } from './records.ts';
 import { Recovery, type RecoveryContext } from './recovery.ts';
 import { RetainedSaver } from './retained-saver.ts';
 import { TimeSaver } from './time-saver.ts';
+import { UnstoredValues } from './unstored-values.ts';
 import { WillStore } from './will-store.ts';
 
 interface DurabilityContext extends AcceptorContext, RecordsContext, RecoveryContext {
@@ -46,6 +47,7 @@ export class Durability implements SessionStorage<Session> {
   readonly acceptor: Acceptor;
   readonly records: Records;
   readonly late: LateMessages;
+  readonly unstored: UnstoredValues;
   readonly wills: WillStore;
   readonly quotas: QueueQuotas;
   readonly #parts: DurableParts;
@@ -91,7 +93,10 @@ export class Durability implements SessionStorage<Session> {
     const broadcasts = new BroadcastCache();
     this.#parts = { log: accepts, quotas: this.quotas, broadcasts, collector: this.acceptor };
     this.#time = new TimeSaver(context.clock, context.wheel, accepts);
-    this.late = new LateMessages(context, this.acceptor, waiter => this.room(waiter));
+    this.unstored = new UnstoredValues(context, this.acceptor, () => this.isFull);
+    this.late = new LateMessages(context, this.acceptor, this.unstored, waiter =>
+      this.room(waiter),
+    );
     this.heldWills = new HeldWills(context);
     this.#nextNumber = brokerMark + 1;
     this.#health = 'stalled';
@@ -175,6 +180,7 @@ export class Durability implements SessionStorage<Session> {
   /** Saves the time and stops the engine, waiting up to `graceMs` for pending writes. */
   stop(graceMs: number): Promise<void> {
     this.#time.stop();
+    this.unstored.store(Number.POSITIVE_INFINITY);
     return this.engine.stop(graceMs);
   }
 
@@ -383,6 +389,7 @@ export class Durability implements SessionStorage<Session> {
     const waiting = this.#waiting;
     this.#waiting = new Map();
     for (const resolve of waiting.values()) resolve();
+    this.unstored.storeSoon();
   }
 
   #writeMark(key: number, into: Uint8Array): number {

@@ -9,6 +9,7 @@ import type { OtherHomes } from '../routing/other-homes.ts';
 import type { SteadyClock } from '../time/steady-clock.ts';
 import type { Acceptor } from './acceptor.ts';
 import type { DurableSession } from './durable-session.ts';
+import type { UnstoredValues } from './unstored-values.ts';
 
 interface LateContext {
   readonly clock: SteadyClock;
@@ -19,14 +20,21 @@ interface LateContext {
 export class LateMessages {
   readonly #context: LateContext;
   readonly #acceptor: Acceptor;
+  readonly #unstored: UnstoredValues;
   readonly #room: (waiter: object) => Promise<void>;
   /** Pending QoS 2 messages by session and packet identifier. A resend waits for the promise. */
   readonly #coming: Map<string, Promise<boolean>>;
 
   /** @param room resolves when the log may have room again */
-  constructor(context: LateContext, acceptor: Acceptor, room: (waiter: object) => Promise<void>) {
+  constructor(
+    context: LateContext,
+    acceptor: Acceptor,
+    unstored: UnstoredValues,
+    room: (waiter: object) => Promise<void>,
+  ) {
     this.#context = context;
     this.#acceptor = acceptor;
+    this.#unstored = unstored;
     this.#room = room;
     this.#coming = new Map();
   }
@@ -69,10 +77,14 @@ export class LateMessages {
     const kept = message.kept();
     const isRetained = kept.retain && !this.#context.homes?.keeps(kept.topic);
     const offer = this.#acceptor.refused(kept, isRetained, publisher, packetId);
+    const { serial } = this.#unstored;
     do {
       await this.#room(kept);
       if (!isWanted()) return false;
     } while (!offer());
+    // A value that has come meanwhile stays, and is stored behind this message.
+    if (!kept.retain || this.#unstored.isNewerThan(kept.topic, serial)) return true;
+    this.#unstored.delete(kept.topic);
     if (isRetained) retained.put(kept, Math.floor(clock.calendarMs() / 1000));
     return true;
   }

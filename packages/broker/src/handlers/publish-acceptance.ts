@@ -77,9 +77,9 @@ export class PublishAcceptance {
       allowResend(connection, message, packetId);
       return this.#wait(behind, connection, message.kept(), route, packetId, false);
     }
-    if (durability?.isFull && needsStorage(message, route)) {
+    if (durability?.isFull && message.qos > 0 && needsStorage(message, route)) {
       // Before 5.0 a PUBLISH cannot be refused, so the publisher has to wait.
-      if (!connection.isMqtt5 && message.qos > 0) {
+      if (!connection.isMqtt5) {
         // If the client reconnects meanwhile, its resend must not pass for a duplicate.
         if (message.qos === 2) connection.session!.inbound.release(packetId);
         return this.#wait(durability.room(connection), connection, message.kept(), route, packetId);

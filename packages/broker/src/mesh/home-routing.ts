@@ -2,6 +2,7 @@
 import type { Message } from '../message/message.ts';
 import type { Shortage } from '../retained/retained-accounts.ts';
 import type {
+  ForeignValue,
   ForwardVerdict,
   OtherHomes,
   RemoteWalk,
@@ -149,6 +150,10 @@ export class HomeRouting implements OtherHomes {
 
   noteRetained(message: Message, route: Route, isKept: boolean): void {
     this.#order.onPublished(message, route, isKept);
+  }
+
+  retainUnstored(message: Message, ifRoom: boolean): ForeignValue {
+    return this.#forwarder.retainUnstored(message, ifRoom);
   }
 
   acknowledged(message: Message, groupFilter: string): void {

@@ -8,6 +8,7 @@ import { Accepted } from '../durable/acceptor.ts';
 import type { DurableSession } from '../durable/durable-session.ts';
 import type { Message } from '../message/message.ts';
 import type { Metrics } from '../metrics/metrics.ts';
+import type { Shortage } from '../retained/retained-accounts.ts';
 import type { QueueGate } from '../routing/queue-gate.ts';
 import type { Route } from '../routing/route.ts';
 import type { Router } from '../routing/router.ts';
@@ -39,6 +40,8 @@ const unrouted: Distributed = { reasonCode: ReasonCode.noMatchingSubscribers, is
 const refused: Distributed = { reasonCode: ReasonCode.quotaExceeded, isStored: false };
 /** The log was full. Receivers that need no storage already have the message. */
 export const unstored: Distributed = { reasonCode: ReasonCode.quotaExceeded, isStored: false };
+/** The log was full. All receivers have the QoS 0 message, but its value is retained only in memory. */
+export const unsaved: Distributed = { reasonCode: ReasonCode.success, isStored: false };
 const stored: Distributed = { reasonCode: ReasonCode.success, isStored: true };
 const retainedOnly: Distributed = { reasonCode: ReasonCode.noMatchingSubscribers, isStored: true };
 
@@ -79,10 +82,11 @@ export function distribute(
           publisher,
           packetId,
         );
-  if (isRetained && accepted !== Accepted.refused) {
-    retained.put(message, Math.floor(clock.calendarMs() / 1000));
-  }
-  if (message.retain && accepted !== Accepted.refused) {
+  const isRefused = accepted === Accepted.refused;
+  const isKept = message.retain && (!isRefused || keepUnstored(context, message, isOwn, shortage));
+  if (isKept) {
+    if (isRetained) retained.put(message, Math.floor(clock.calendarMs() / 1000));
+    if (!isRefused) durability?.unstored.delete(route.topic);
     homes?.noteRetained(message, route, isOwn);
     if (durability?.heldWills.size && !message.isWill)
       durability.heldWills.onRetained(
@@ -93,12 +97,28 @@ export function distribute(
       );
   }
   if (route.hasAfterStep) for (const step of route.steps) step.after?.(message);
-  if (accepted === Accepted.refused) return unstored;
+  if (isRefused) return isKept && !durability!.acceptor.hasMissedReceiver ? unsaved : unstored;
   // The acknowledgement also waits for what a step has stored, and for an older value's removal.
   const isStored =
     accepted === Accepted.offered || ((route.hasAfterStep || isGivenUp) && durability !== null);
   if (isStored) return isWanted ? stored : retainedOnly;
   return isWanted ? delivered : unrouted;
+}
+
+/**
+ * Keeps a retained QoS 0 value that the log has refused. A will waits for the log instead.
+ * @returns false if the value is not retained
+ */
+function keepUnstored(
+  { durability, homes }: DistributeContext,
+  message: Message,
+  isOwn: boolean,
+  shortage: Shortage | null,
+): boolean {
+  if (message.qos > 0 || message.isWill) return false;
+  const { unstored: values } = durability!;
+  if (isOwn) return shortage === null && values.add(message.topic);
+  return values.add(message.topic, homes!.retainUnstored(message, shortage !== null));
 }
 
 /** Statistics under `$SYS/broker` are published anew at each start, so they stay off the disk. */

@@ -18,6 +18,7 @@ import {
   distribute,
   isBlocked,
   needsStorage,
+  unsaved,
   unstored,
 } from './distribute.ts';
 
@@ -116,7 +117,7 @@ function publish(context: DurablePublishContext, init: MessageInit, batch: Batch
   }
   // The publisher of a message that was checked on arrival has had its acknowledgement already.
   const distributed = distribute(context, message, route, null, 0, !batch.isChecked);
-  if (distributed === unstored) return false;
+  if (distributed === unstored || distributed === unsaved) return false;
   if (distributed.reasonCode !== ReasonCode.quotaExceeded) return true;
   throw new RangeError('a limit on retained messages is reached');
 }

@@ -35,6 +35,13 @@ export interface SearchOptions {
   readonly isKnownTopic?: boolean;
 }
 
+/** A value of a topic that another home retains. */
+export interface ForeignValue {
+  readonly message: Message;
+  /** Adds the value for that home to the entry that the acceptor is collecting. */
+  enqueue(): void;
+}
+
 export interface OtherHomes {
   readonly isAlone: boolean;
   /** Resolves when this home has the messages that it missed before its start; null afterwards. */
@@ -75,6 +82,8 @@ export interface OtherHomes {
    * @param isKept this home keeps the topic
    */
   noteRetained(message: Message, route: Route, isKept: boolean): void;
+  /** Sends a QoS 0 value that this home's log has just refused to the home that retains it. */
+  retainUnstored(message: Message, ifRoom: boolean): ForeignValue;
   /** A group's member without a stored session has acknowledged a message. */
   acknowledged(message: Message, groupFilter: string): void;
   /** Whether another home keeps the retained message of this topic. */

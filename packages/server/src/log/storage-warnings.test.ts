@@ -23,7 +23,7 @@ test('names a refused holder of memory at once, and then every ten minutes', asy
 test('tells a full storage from one that waits for a shortage, and logs the end of each', async () => {
   const clock = new VirtualClock();
   const lines: string[] = [];
-  const log = new Log({ level: 'info', format: 'text' }, { write: line => lines.push(line) });
+  const log = new Log({ level: 'info', format: 'pretty' }, { write: line => lines.push(line) });
   await log.open();
   const hooks = storageWarnings(new FrequentLog(log, clock), clock);
   const shortage = new Error('EMFILE');

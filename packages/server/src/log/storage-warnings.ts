@@ -10,7 +10,8 @@ const queueTexts = {
 
 const memoryText =
   'the memory budget (limits.memoryBudgetBytes) is exhausted for these kinds of data; see "godwit ctl status"';
-const fullText = 'storage is full (the disk or storage.bytesMax); nothing new can be stored';
+const fullText =
+  'storage is full (the disk or storage.bytesMax); nothing new can be stored; retained QoS 0 values are delivered, and stored later';
 /** The log names a refused holder of memory once in this time. */
 const memoryRepeatMs = 600_000;
 

@@ -161,7 +161,7 @@ export class Peer implements Receiver {
       // Subscribers get QoS 0 in order, so only the copy to be retained waits for the disk.
       const ageMs = message.expiresAtMs === 0 ? 0 : message.ageMs(this.#context.clock.steadyMs());
       if (groups !== undefined || (plain && needsEnvelope) || this.#wantsOrigin)
-        this.#sendOnce(message, ageMs, {
+        this.sendOnce(message, ageMs, {
           plain,
           groups,
           hops,
@@ -172,7 +172,7 @@ export class Peer implements Receiver {
           parts,
         });
       // A direct frame has no field for the age.
-      else if (plain && ageMs > 0) this.#sendOnce(message, ageMs, null);
+      else if (plain && ageMs > 0) this.sendOnce(message, ageMs, null);
       else if (plain) this.#linkFor(1)?.sendDirect(message);
       if (keep !== undefined)
         this.enqueue(message, { keep, ifRoom, publisher, will, timeUs, goneUs }, true);
@@ -190,7 +190,8 @@ export class Peer implements Receiver {
     this.queue.add(message, envelope === null ? null : JSON.stringify(envelope), isStored);
   }
 
-  #sendOnce(message: Message, ageMs: number, envelope: Envelope | null): void {
+  /** Sends a message that the peer does not confirm, and that a full or broken link drops. */
+  sendOnce(message: Message, ageMs: number, envelope: Envelope | null): void {
     this.#linkFor(1)?.sendForwarded({
       lane: Lane.none,
       number: 0,

@@ -3,7 +3,7 @@
 import { Accepted } from '../../durable/acceptor.ts';
 import type { Message } from '../../message/message.ts';
 import { hashBytes } from '../../routing/hash-bytes.ts';
-import type { ForwardVerdict } from '../../routing/other-homes.ts';
+import type { ForeignValue, ForwardVerdict } from '../../routing/other-homes.ts';
 import type { Receiver } from '../../routing/receiver.ts';
 import { isBridgeState, isHomesOwn } from '../../routing/reserved-topic.ts';
 import type { Route } from '../../routing/route.ts';
@@ -36,7 +36,7 @@ export class Forwarder {
     if (message.qos === 0 && !message.retain) return 'go';
     if (table.isPaused && this.isHeld(message)) return 'wait';
     if (message.qos > 0 && hasFullQueue(route)) return 'refuse';
-    const isDiskFull = table.context.durability?.isFull === true;
+    const isDiskFull = message.qos > 0 && table.context.durability?.isFull === true;
     if ((!table.hasFullQueue && !isDiskFull) || staysHere(route.topic)) return 'go';
     if (isDiskFull && table.unknown.length > 0) return 'refuse';
     const full = this.#receiversOf(message, route).filter(({ queue }) => queue.isFull);
@@ -92,6 +92,19 @@ export class Forwarder {
     this.dispatch(message, 0, routing.timeUs || undefined, goneUs);
     routing.parts = undefined;
     return isGuess || (isForAll && table.peers.size > 0);
+  }
+
+  /** Sends a value at once, without the log. Its stored copy follows behind older values that still wait. */
+  retainUnstored(message: Message, ifRoom: boolean): ForeignValue {
+    const table = this.#table;
+    const kept = message.kept();
+    const { topic, publisher, account: keep } = message;
+    const envelope = { keep, ifRoom: ifRoom || undefined, publisher, timeUs: table.routing.timeUs };
+    table.retainingPeer(topic)!.sendOnce(kept, 0, envelope);
+    return {
+      message: kept,
+      enqueue: () => table.retainingPeer(topic)?.enqueue(kept, envelope, true),
+    };
   }
 
   /** Call this last, because every addressed peer must learn which parts have the message already. */

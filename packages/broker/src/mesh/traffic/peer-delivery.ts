@@ -245,6 +245,11 @@ export class PeerDelivery {
     const hop = sender === null ? 0 : number;
     const accepted = durability?.acceptor.commit(message, isKept, sender, hop);
     if (envelope.will) noteWill(message, route);
+    const isRefused = accepted === Accepted.refused;
+    if (isKept && !isRefused) durability?.unstored.delete(route.topic);
+    // A copy that is only to be retained must not hold up the sender's other messages.
+    else if (isKept && message.qos === 0 && !envelope.will && durability!.unstored.add(route.topic))
+      return undefined;
     // After a broadcast, this home serves its clients before it takes the sender's next message.
     if (
       accepted === Accepted.offered &&
@@ -252,7 +257,7 @@ export class PeerDelivery {
       route.subscriptions.length >= receiversPerTurn
     )
       return new Promise(next => clock.defer(next));
-    if (durability === null || accepted !== Accepted.refused) return undefined;
+    if (durability === null || !isRefused) return undefined;
     if (lane !== Lane.none)
       return commitLater(durability, durability.acceptor.refused(message, isKept, sender, hop));
     metrics.messagesDroppedStorageFull += 1;
