@@ -4,8 +4,8 @@
  * and often cannot move or remove the file. Close your own handles of a rename's target first.
  */
 import fs, { type RmOptions } from 'node:fs';
-import { systemClock } from './clock.ts';
-import { sleep } from './sleep.ts';
+import { systemClock } from '../clock.ts';
+import { sleep } from '../sleep.ts';
 
 /** The pauses between the tries add up to ten seconds. */
 const pausesMs = [10, 20, 40, 80, 150, 300, 400, 1000, 2000, 2000, 2000, 2000];
