@@ -51,7 +51,7 @@ const commandLine =
   /(?<![\w@./-]|(?:the|service|user) )godwit ([a-z][\w-]*)(?: ([a-z][\w-]*))?[^"`;,|&)\n]*/g;
 const option = /(?<=^|[\s"`[]|(?<!\w)\()(--[a-z][a-z\d-]*|-[a-zA-Z])(?![\w…-])/g;
 const otherProgram =
-  /\b(docker run|systemctl|journalctl|certbot|chown|sudo install|sudo mkdir|until test|npm|fuser|mosquitto_pub) [^"`;\n]*/g;
+  /\b(docker run|systemctl|journalctl|certbot|chown|sudo install|sudo mkdir|until test|npm|fuser|mosquitto_pub|ulimit) [^"`;\n]*/g;
 
 function distributionLines(): Text[] {
   return readdirSync(join(root, 'distribution'), { recursive: true, withFileTypes: true })
