@@ -115,7 +115,8 @@ function keepUnstored(
   isOwn: boolean,
   shortage: Shortage | null,
 ): boolean {
-  if (message.qos > 0 || message.isWill) return false;
+  // Before the start, the log refuses everything, and the stored values are still to be loaded.
+  if (message.qos > 0 || message.isWill || !durability!.isRecovered) return false;
   const { unstored: values } = durability!;
   if (isOwn) return shortage === null && values.add(message.topic);
   return values.add(message.topic, homes!.retainUnstored(message, shortage !== null));
