@@ -69,7 +69,13 @@ for (const [given, processors] of [
       ...(given && { GOMAXPROCS: given }),
     });
     const { pid } = await deafServer(t);
-    match(readFileSync(`/proc/${pid}/environ`, 'utf8'), RegExp(`\\bGOMAXPROCS=${processors}\\0`));
+    // The file is empty for a moment while the stand-in's shell replaces itself.
+    let environment = '';
+    await until(() => {
+      environment = readFileSync(`/proc/${pid}/environ`, 'utf8');
+      return environment !== '';
+    });
+    match(environment, RegExp(`\\bGOMAXPROCS=${processors}\\0`));
   });
 }
 
