@@ -74,7 +74,7 @@ export const trials: Readonly<Record<string, Trial>> = {
     about: 'Upgrades a cluster from an older version under load, and rolls it back.',
     needs: `${debian}, and the history of git`,
     command: '--tools test/system/cluster/upgrade-from.ts',
-    usual: '1e366934',
+    usual: 'cf023851',
   },
   rolling: {
     about: 'Upgrades, restarts and kills three machines under real systemd.',
