@@ -118,6 +118,7 @@ export class LocalEngine implements Engine {
   readonly #healthListeners: HealthListener[] = [];
   #health: EngineHealth | null = null;
   #stalled = false;
+  #mayWait = true;
   #phase: 'new' | 'starting' | 'running' | 'over' = 'new';
   #starting: Promise<void> = Promise.resolve();
   #giveBack: () => void = () => {};
@@ -138,7 +139,9 @@ export class LocalEngine implements Engine {
     this.#random = random;
     this.#data = data;
     // A start fails instead of waiting, so that its error reaches the operator.
-    this.#disk = new PatientDisk(disk, () => (this.#phase === 'running' ? journal.pause() : null));
+    this.#disk = new PatientDisk(disk, () =>
+      this.#phase === 'running' && this.#mayWait ? journal.pause() : null,
+    );
     this.#list = new FileList(this.#disk);
     this.#onDamage = options.onDamage;
     this.#limits = completeLimits(options.limits ?? {});
@@ -233,6 +236,11 @@ export class LocalEngine implements Engine {
   /** Frees the memory of `scannedBytesMax` for the tables that the program has not loaded. */
   dropScanned(): void {
     this.#stateStore.dropScanned();
+  }
+
+  /** From now on, a shortage of file descriptors or memory ends the engine, so that it holds up no stop. */
+  endWaits(): void {
+    this.#mayWait = false;
   }
 
   onHealth(listener: HealthListener): void {

@@ -110,6 +110,16 @@ test('a new data format waits for a file descriptor', async () => {
   assert.ok(state.failures > 1);
 });
 
+test('after endWaits, a call that finds no file descriptor fails', async () => {
+  const { world, state, started } = await failing('list', 'EMFILE');
+  state.isFailing = true;
+  const refused = assert.rejects(started.engine.streams.open('events', KIB), /limit on open files/);
+  await world.clock.advance(3000);
+  started.engine.endWaits();
+  await world.clock.advance(1000);
+  await refused;
+});
+
 test('a sync that fails for lack of memory is not repeated', async () => {
   const { world, state, started, healths } = await failing('datasync', 'ENOMEM');
   state.isFailing = true;

@@ -47,7 +47,7 @@ export interface StoragePart {
 
 export type NewEngine = (
   options: LocalEngineOptions,
-) => Engine & Pick<LocalEngine, 'stats'> & Partial<Pick<LocalEngine, 'dropScanned'>>;
+) => Engine & Pick<LocalEngine, 'stats'> & Partial<Pick<LocalEngine, 'dropScanned' | 'endWaits'>>;
 
 export interface OpenStorage {
   readonly engine: Engine;
@@ -57,6 +57,8 @@ export interface OpenStorage {
   onStarted(step: () => Promise<void>): void;
   /** Frees the memory of the start. Call it when all tables that are in use are loaded. */
   loaded(): void;
+  /** To be called when a stop must no longer wait for a shortage of file descriptors to pass. */
+  endWaits(): void;
   /** To be called when the engine has stopped. */
   close(): void;
 }
@@ -117,6 +119,7 @@ export async function openStorage(
     stats,
     onStarted,
     loaded: () => engine.dropScanned?.(),
+    endWaits: () => engine.endWaits?.(),
     close: () => data.close(),
   };
 }

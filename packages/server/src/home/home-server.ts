@@ -46,6 +46,9 @@ import { PartList, type Stage } from './part-list.ts';
 import type { ServerHost } from './server-host.ts';
 import { SysTopics } from './sys-topics.ts';
 
+/** Longest time that a stop waits for a shortage of file descriptors or memory to pass. */
+const shortageMsMax = 3000;
+
 /**
  * Opens the data directory and starts a home on it.
  * @throws StorageError when the data directory cannot be used
@@ -338,7 +341,7 @@ export class HomeServer {
   async close(): Promise<void> {
     await this.stopReloading();
     this.#homeAdmin?.close();
-    await this.#parts.close();
+    await this.#withoutShortage(this.#parts.close());
     await this.broker.close(this.config.shutdown);
     this.#connectionLog.close();
     this.#home.access.security?.close();
@@ -348,7 +351,13 @@ export class HomeServer {
 
   /** Ignores further reloads, and resolves when the running reload has ended. */
   protected stopReloading(): Promise<void> {
-    return this.#home.live.close();
+    return this.#withoutShortage(this.#home.live.close());
+  }
+
+  /** Waits for a step of the stop, which may need a file that the storage cannot open. */
+  async #withoutShortage(step: Promise<void>): Promise<void> {
+    const timer = this.#clock.after(shortageMsMax, () => this.#home.storage?.endWaits());
+    await step.finally(() => timer.cancel());
   }
 
   /** Starts the parts of a stage. */
