@@ -98,6 +98,21 @@ suite('an acknowledgement of what a durable session is to get', () => {
     for (const text of ['a', 'b']) assert.equal(textOf(await reader.expect(publish)), text);
     assert.equal(engine.accepts.held.size, 2);
   });
+
+  for (const [ack, rule] of [
+    ['memory', 'disk'],
+    ['disk', 'memory'],
+  ] as const) {
+    test(`a delayed message waits for the disk with ack ${ack} and the rule ${rule}`, async () => {
+      const ackRules = [{ filter: 'safe/#', ack: rule }];
+      const world = await durableWorld({ ack, ackRules, topics: { delayMaxSeconds: 9 } });
+      const writer = await world.connected();
+      writer.send(publishOf('$delayed/5/safe/t', 'a', { qos: 1, packetId: 1 }));
+      await writer.expectNothing();
+      await world.sync();
+      await writer.expect({ type: puback, packetId: 1 });
+    });
+  }
 });
 
 suite('nothing is written and nobody waits', () => {

@@ -58,6 +58,8 @@ export class PublishSteps {
     const { accounts } = this.#context.retained;
     waiting.account = accounts.of(accountName(connection.session!, connection.client));
     const waitingRoute = this.#routes.checked(waiting.bytes, waiting.topicStart, waiting.topicEnd);
+    // The waiting message has a topic of its own, and must be as safe as its final topic demands.
+    if (route.ackLevel !== 'memory') waitingRoute.ackLevel ??= route.ackLevel;
     return this.#acceptance.accept(connection, waiting, waitingRoute, packetId);
   }
 

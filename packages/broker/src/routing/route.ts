@@ -33,7 +33,7 @@ export class Route {
   /** One of the steps stores something after each message. */
   hasAfterStep: boolean;
   /** The topic's acknowledgement level; null if the listener's level applies. */
-  readonly ackLevel: AckLevel | null;
+  ackLevel: AckLevel | null;
   /** The router's generation at the last refresh; -1: not refreshed yet. */
   generation: number;
   /** The matching subscriptions, merged per receiver. May be the array of a single `Interest`. */
