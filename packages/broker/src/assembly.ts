@@ -33,7 +33,10 @@ export class Assembly {
     const { engine } = options;
     const context = newContext(options);
     this.context = context;
-    this.readers = new ReaderTable(context, options.readers ?? {});
+    const acksFromMemory = [options, ...(options.ackRules ?? [])].every(
+      ({ ack }) => ack === 'memory',
+    );
+    this.readers = new ReaderTable(context, options.readers ?? {}, acksFromMemory);
     for (const ban of options.bans ?? []) context.admission.bans.add(ban);
     this.publisher = new LocalPublisher(context);
     this.#delayed = new DelayedMessages(context);

@@ -173,11 +173,17 @@ export class Broker {
    * Publishes messages in order, up to the first one that is invalid or finds no room. Resolves when
    * they are as durable as acknowledged messages of a client. A call also ends early after 20 ms of
    * checking schemas.
+   * @param waitsForQos0 with false, a call with only QoS 0 waits for no sync, as a client does not
    */
-  publishDurably(messages: readonly MessageInit[]): Promise<PublishedDurably> {
+  publishDurably(
+    messages: readonly MessageInit[],
+    waitsForQos0: boolean = true,
+  ): Promise<PublishedDurably> {
     return publishDurably(
       this.#context,
       this.#assembly.lifecycle.phase === 'running' ? messages : [],
+      false,
+      waitsForQos0 || messages.some(({ qos }) => qos > 0),
     );
   }
 

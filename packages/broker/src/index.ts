@@ -101,6 +101,7 @@ export type { PresenceRecord } from './presence/presence-record.ts';
 export type { BrokerSubscription, SubscribeOptions } from './program/broker-subscription.ts';
 export type { PublishedDurably } from './publishing/publish-durably.ts';
 export type {
+  Keeping,
   ReadBatch,
   Reader,
   ReaderBounds,

@@ -132,8 +132,9 @@ export class DurableSession implements SessionStore, QueueLedger {
     return this.#parts.collector.add(this, message, qos, retain, identifiers, groupFilter);
   }
 
-  progressed(): void {
-    this.#parts.log.touch(this.number);
+  /** @param canWait the mark is not worth a write of its own */
+  progressed(canWait = false): void {
+    this.#parts.log.touch(this.number, canWait);
   }
 
   attached(): void {

@@ -140,6 +140,13 @@ export class EntryWriter {
   }
 }
 
+/** The packet that an entry would hold for the message, in memory of its own. */
+export function packetOf(message: Message): Uint8Array {
+  const id = message.qos === 0 ? 0 : anyPacketId;
+  const bytes = new Uint8Array(publishFrameSize(message, true, id !== 0, 0));
+  return bytes.subarray(0, writePacket(bytes, 0, message, id));
+}
+
 /** Writes a message as a packet, which a live QoS 0 message may have ready. @returns its end */
 function writePacket(into: Uint8Array, at: number, message: Message, id: number): number {
   const { frames } = message;

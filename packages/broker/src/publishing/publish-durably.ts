@@ -3,6 +3,7 @@ import { isValidTopicName, ReasonCode } from '@godwit/protocol';
 import { publishedMessage } from '../hooks/hook-arguments.ts';
 import type { HookRunner } from '../hooks/hook-runner.ts';
 import type { AsyncHooks } from '../hooks/hooks.ts';
+import type { MemoryBudget } from '../load/memory-budget.ts';
 import { encodeMessage, type MessageInit } from '../message/encode-message.ts';
 import {
   admitsTopic,
@@ -24,6 +25,7 @@ import {
 
 export interface DurablePublishContext extends DistributeContext, ControlContext {
   readonly limits: Limits;
+  readonly memory: MemoryBudget;
   readonly features: Features;
   readonly hooks: AsyncHooks;
   readonly hookRunner: HookRunner;
@@ -49,11 +51,15 @@ interface Batch {
 /** After this time on steps a call publishes no more, so that clients are served meanwhile. */
 const checkedMsMax = 20;
 
-/** @param isChecked the messages passed their routes' steps when they arrived */
+/**
+ * @param isChecked the messages passed their routes' steps when they arrived
+ * @param needsSync with false, the call waits for the disk only if that has fallen behind
+ */
 export async function publishDurably(
   context: DurablePublishContext,
   messages: readonly MessageInit[],
   isChecked = false,
+  needsSync = true,
 ): Promise<PublishedDurably> {
   const { durability, homes } = context;
   const starting = homes?.waitForStart();
@@ -72,9 +78,11 @@ export async function publishDurably(
   if (homes !== null && !isChecked && messages.some(isOrdered))
     batch.behind.add(new Promise(arrived => homes.afterArrival(null, false, arrived)));
   // With autosave, this turn hands the entries to their receivers, and a PUBACK waits for no more.
-  if (durability?.engine.accepts.autosaves)
+  const { bytes, bytesMax } = context.memory.unwritten;
+  const waits = needsSync || bytes > bytesMax;
+  if (waits && durability?.engine.accepts.autosaves)
     await new Promise<void>(next => context.clock.defer(next));
-  if (durability?.acceptor.isPending) {
+  if (waits && durability?.acceptor.isPending) {
     await new Promise<void>(resolve => durability.engine.accepts.settle(resolve));
   }
   if (batch.behind.size > 0) await Promise.all(batch.behind);

@@ -1,14 +1,16 @@
-/** The newer messages of a reader: the entries that it holds in the accept log, oldest first. */
+/** The newer messages of a reader: the entries that it holds in the accept log, or only in memory, oldest first. */
 import type { AcceptLog } from '@godwit/storage';
 import { EntryView } from '../format/entry-view.ts';
 import { releaseSoon } from '../message/release-soon.ts';
 import { firstOf, newBatch, rowBytes } from './batch-format.ts';
 import type { ReadBatch } from './reader.ts';
 
-/** Cells in a row: the message's number, its position in the log, the size of its packet, and
+/** Cells in a row: the message's number, its position in the log or 0, the size of its packet, and
  * its time, which is 0 if the entry's own time applies. */
 const width = 4;
 const rowsMin = 1024;
+/** Memory of a packet that is not in the log, beside its bytes. */
+export const packetOverheadBytes = 250;
 
 const view = new EntryView();
 
@@ -16,6 +18,10 @@ export class HeldEntries {
   /** The bytes that the messages would take in a backlog. */
   bytes = 0;
   readonly #log: AcceptLog;
+  /** The memory of the messages that are not in the log, in bytes. */
+  unstoredBytes = 0;
+  /** The packets of the messages that are not in the log, by their numbers. */
+  readonly #unstored = new Map<number, Uint8Array>();
   #cells = new Float64Array(rowsMin * width);
   /** The rows in use are those from `#head` up to, but not including, `#tail`. */
   #head = 0;
@@ -45,12 +51,24 @@ export class HeldEntries {
     this.bytes += size + rowBytes;
   }
 
+  /** Adds a message that is not in the log. */
+  pushUnstored(number: number, packet: Uint8Array, timeMs: number): void {
+    this.#unstored.set(number, packet);
+    this.unstoredBytes += packet.length + packetOverheadBytes;
+    this.push(number, 0, packet.length, timeMs);
+  }
+
   /** Releases the entries of the messages up to `number`. */
   release(number: number): void {
     const cells = this.#cells;
     for (; this.#head < this.#tail && cells[this.#head * width] <= number; this.#head += 1) {
-      this.#log.release(cells[this.#head * width + 1]);
-      this.bytes -= cells[this.#head * width + 2] + rowBytes;
+      const cell = this.#head * width;
+      if (cells[cell + 1] !== 0) this.#log.release(cells[cell + 1]);
+      else {
+        this.#unstored.delete(cells[cell]);
+        this.unstoredBytes -= cells[cell + 2] + packetOverheadBytes;
+      }
+      this.bytes -= cells[cell + 2] + rowBytes;
     }
   }
 
@@ -86,12 +104,15 @@ export class HeldEntries {
     for (let i = 0; i < count; i += 1) {
       const isReleased = this.length === 0 || this.firstNumber > first + i;
       if (isReleased) return firstOf(batch, i);
-      const found = this.#log.read(rows[i * width + 1]);
+      const [at, packetSize] = [rows[i * width + 1], rows[i * width + 2]];
+      const found = at === 0 ? this.#unstored.get(first + i)! : this.#log.read(at);
       const entry = found instanceof Uint8Array ? found : await found;
-      view.read(entry);
-      releaseSoon(view, entry.length);
-      batch.bytes.set(entry.subarray(entry.length - view.size), end);
-      end += view.size;
+      if (at !== 0) {
+        view.read(entry);
+        releaseSoon(view, entry.length);
+      }
+      batch.bytes.set(entry.subarray(entry.length - packetSize), end);
+      end += packetSize;
       batch.ends[i] = end;
       batch.timesMs[i] = rows[i * width + 3] || view.arrivedAtMs;
     }

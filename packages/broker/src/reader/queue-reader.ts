@@ -6,6 +6,7 @@
  *     unsynced (`offered`) → in the accept log (`arrived`) → perhaps in the backlog → `done`
  *
  * - A message can be read only once it is durable, and its number never changes.
+ * - `keeping` may leave a message out of the accept log. It then waits in memory, in the same order.
  * - Reading frees nothing. After `again` or a crash, every message above `doneUpTo` comes again.
  * - The accept log releases a moved message only after the backlog has stored it.
  *
@@ -16,6 +17,7 @@ import type { Durability } from '../durable/durability.ts';
 import type { DurableSession } from '../durable/durable-session.ts';
 import type { SessionReader } from '../durable/session-reader.ts';
 import type { EntryView } from '../format/entry-view.ts';
+import { packetOf } from '../format/entry-writer.ts';
 import type { OutboundProgress } from '../format/progress-mark.ts';
 import { encodeMessage, type MessageInit } from '../message/encode-message.ts';
 import type { Message } from '../message/message.ts';
@@ -26,8 +28,8 @@ import { Backlog } from './backlog.ts';
 import { newChunkBatch, rowBytes } from './batch-format.ts';
 import type { ChunkCache } from './chunk-cache.ts';
 import { ClockLeads } from './clock-leads.ts';
-import { HeldEntries } from './held-entries.ts';
-import type { ReadBatch, Reader, ReaderBounds, ReaderStats } from './reader.ts';
+import { HeldEntries, packetOverheadBytes } from './held-entries.ts';
+import type { Keeping, ReadBatch, Reader, ReaderBounds, ReaderStats } from './reader.ts';
 
 /** One reader's part of the memory and of the accept log. */
 export interface ReaderShare {
@@ -47,6 +49,8 @@ export interface QueueReaderParts {
   readonly stream: Stream;
   readonly cache: ChunkCache;
   readonly share: Readonly<ReaderShare>;
+  /** The engine autosaves, and no topic has a rule that asks for more. */
+  readonly leavesToAutosave: boolean;
 }
 
 /** The stream or work queue that a reader keeps the messages for. */
@@ -66,6 +70,8 @@ export interface ReaderOwner {
 const chunkBytesMax = 1024 * 1024;
 /** Memory of a message that waits for a sync, beside its packet. */
 const unsyncedOverheadBytes = 100;
+/** Upper bound on the memory of the messages that are not stored. One message may exceed it. */
+const unstoredBytesMax = 4 * 1024 * 1024;
 /** The pause after the disk had no room for the backlog. */
 const spillRetryMs = 1000;
 
@@ -74,6 +80,7 @@ export class QueueReader implements Reader, Receiver, SessionReader {
   readonly isDurable: boolean = true;
   bounds: ReaderBounds = { bytesMax: Number.POSITIVE_INFINITY, whenFull: 'drop-oldest' };
   owner: ReaderOwner | null = null;
+  keeping: Reader['keeping'];
   readerName: string | undefined;
   part: Receiver['part'];
   /** The filters that bring new messages. */
@@ -89,6 +96,12 @@ export class QueueReader implements Reader, Receiver, SessionReader {
   #lastNumber: number;
   /** The number of the newest message that may wait for a shared sync. */
   #delayedUpTo = 0;
+  /** The highest number that the disk has, or had. Progress beyond it needs no write. */
+  #storedUpTo: number;
+  /** The unstored messages that follow an unsynced one. They count as unsynced until it arrives. */
+  readonly #following: { number: number; packet: Uint8Array; timeMs: number }[] = [];
+  /** The latest message is kept as `save`. */
+  #isSaving = false;
   #unsyncedMessages = 0;
   #unsyncedBytes = 0;
   #reservedBytes = 0;
@@ -119,6 +132,7 @@ export class QueueReader implements Reader, Receiver, SessionReader {
       stream.lostUpTo ?? 0,
     );
     queue.nextNumber = this.#lastNumber + 1;
+    this.#storedUpTo = this.#lastNumber;
     queue.waiting.forEach((number, at, _, size) => {
       this.#held.push(number, at, size, durable.restoredTimesMs?.get(number));
     });
@@ -149,6 +163,11 @@ export class QueueReader implements Reader, Receiver, SessionReader {
     return this.#held.length;
   }
 
+  /** The memory of the messages that are not stored, in bytes. */
+  get unstoredBytes(): number {
+    return this.#held.unstoredBytes;
+  }
+
   get doneUpTo(): number {
     return this.#doneUpTo;
   }
@@ -175,7 +194,7 @@ export class QueueReader implements Reader, Receiver, SessionReader {
   }
 
   get canWait(): boolean {
-    return this.owner?.canWait === true;
+    return this.#isSaving || this.owner?.canWait === true;
   }
 
   /** The ranges that {@link ReaderOwner.finished} gave last in the previous run. */
@@ -218,6 +237,11 @@ export class QueueReader implements Reader, Receiver, SessionReader {
     while (this.#lastNumber < upTo && durability.health === 'ready' && !this.#isClosed) {
       await this.#changed(undefined);
     }
+  }
+
+  async save(): Promise<void> {
+    while (this.#spilling !== null && this.#held.unstoredBytes > 0) await this.#spilling;
+    if (this.#held.unstoredBytes > 0) await this.#spill();
   }
 
   /** Raises the time of each recovered message to that of the one before, unless the clock jumped. */
@@ -263,8 +287,8 @@ export class QueueReader implements Reader, Receiver, SessionReader {
   done(number: number): void {
     const upTo = Math.min(number, this.#lastNumber);
     if (!(upTo > this.#doneUpTo)) return;
+    this.#parts.durable.progressed(this.#doneUpTo >= this.#storedUpTo);
     this.#doneUpTo = upTo;
-    this.progressed();
     this.#backlog.release(upTo);
     this.#held.release(upTo);
   }
@@ -282,8 +306,9 @@ export class QueueReader implements Reader, Receiver, SessionReader {
     return number === undefined ? this.#parts.clock.leadMs() : this.leads.of(number);
   }
 
-  async add(messages: readonly MessageInit[]): Promise<number> {
-    return await this.append(messages.map(init => encodeMessage(init, '')));
+  async add(messages: readonly MessageInit[], usesKeeping = false): Promise<number> {
+    const encoded = messages.map(init => encodeMessage(init, ''));
+    return await this.append(encoded, { usesKeeping });
   }
 
   /**
@@ -293,19 +318,22 @@ export class QueueReader implements Reader, Receiver, SessionReader {
    */
   async append(
     messages: readonly Message[],
-    { timesMs, evicts = false }: { timesMs?: readonly number[]; evicts?: boolean } = {},
+    options: { timesMs?: readonly number[]; evicts?: boolean; usesKeeping?: boolean } = {},
   ): Promise<number> {
-    const { durability, durable } = this.#parts;
-    let count = 0;
+    const { timesMs, evicts = false, usesKeeping = false } = options;
+    const { durability, durable, leavesToAutosave } = this.#parts;
+    let [count, needsSync] = [0, false];
     for (const message of messages) {
       if (durable.isOver || !(evicts || this.#hasRoomFor(message.size))) break;
       durability.acceptor.arrivalMs = timesMs?.[count] ?? 0;
-      const isStored = this.#store(message);
+      const keeping = usesKeeping ? this.#keepingOf(message) : 'sync';
+      const isKept = this.#keep(message, keeping);
       durability.acceptor.arrivalMs = 0;
-      if (!isStored) break;
+      if (!isKept) break;
       count += 1;
+      needsSync ||= keeping === 'sync' || (keeping === 'save' && !leavesToAutosave);
     }
-    if (count > 0) await new Promise<void>(resolve => durability.engine.accepts.settle(resolve));
+    if (needsSync) await new Promise<void>(resolve => durability.engine.accepts.settle(resolve));
     return count;
   }
 
@@ -345,8 +373,12 @@ export class QueueReader implements Reader, Receiver, SessionReader {
   /** A message with QoS 1 or 2 has passed {@link refuses} already, unless it is a will. */
   offer(message: Message): void {
     if (isTenantRemoval(message)) return;
-    const isMissed = message.qos === 0 && (this.#isDiskBehind() || this.refuses(message.size));
-    if (isMissed || !this.#store(message)) this.#dropped += 1;
+    const keeping = this.#keepingOf(message);
+    if (keeping === 'skip') return;
+    const isMissed =
+      message.qos === 0 &&
+      ((keeping !== 'memory' && this.#isDiskBehind()) || this.refuses(message.size));
+    if (isMissed || !this.#keep(message, keeping)) this.#dropped += 1;
     else this.owner?.offered?.(message);
   }
 
@@ -366,7 +398,22 @@ export class QueueReader implements Reader, Receiver, SessionReader {
     this.#unsyncedMessages -= 1;
     this.#unsyncedBytes -= size + rowBytes;
     this.#lastNumber = number;
+    this.#storedUpTo = number;
     this.#held.push(number, at, size, this.owner?.arrived(arrivedAtMs));
+    this.#passOn();
+  }
+
+  /** Appends the unstored messages that follow no unsynced one any more, and wakes the consumer. */
+  #passOn(): void {
+    let count = 0;
+    for (; this.#following[count]?.number === this.#lastNumber + 1; count += 1) {
+      const { number, packet, timeMs } = this.#following[count];
+      this.#unsyncedMessages -= 1;
+      this.#unsyncedBytes -= packet.length + rowBytes;
+      this.#lastNumber = number;
+      this.#held.pushUnstored(number, packet, timeMs);
+    }
+    if (count > 0) this.#following.splice(0, count);
     if (this.bounds.whenFull === 'drop-oldest') this.#dropOverflow();
     this.spillIfNeeded();
     this.#wake();
@@ -386,8 +433,14 @@ export class QueueReader implements Reader, Receiver, SessionReader {
     const isOverShare = length >= share.heldMessagesMax || bytes >= share.heldBytesMax;
     if (!isOverShare && !(durability.isFull && length > 0)) return;
     if (this.#spilling !== null || clock.monotonicMs() < this.#spillAfterMs) return;
-    this.#spilling = Promise.resolve()
-      .then(() => this.#spillUpTo(this.#lastNumber))
+    void this.#spill();
+  }
+
+  /** Moves all messages so far to the backlog. No other move may be under way. */
+  #spill(): Promise<void> {
+    const { clock } = this.#parts;
+    const spilled = Promise.resolve().then(() => this.#spillUpTo(this.#lastNumber));
+    this.#spilling = spilled
       .catch(() => {
         // The messages stay in the accept log. The engine reports any failure but a full disk.
         this.#spillAfterMs = clock.monotonicMs() + spillRetryMs;
@@ -397,6 +450,7 @@ export class QueueReader implements Reader, Receiver, SessionReader {
         this.spillIfNeeded();
         this.#resumePublishers();
       });
+    return spilled;
   }
 
   /** The mark is written together with the message, so no crash can part them. */
@@ -414,6 +468,7 @@ export class QueueReader implements Reader, Receiver, SessionReader {
       const batch = await held.read(0, Number.POSITIVE_INFINITY, chunkBytesMax, newChunkBatch);
       this.#backlog.add(await this.#backlog.write(batch));
       held.release(this.#backlog.lastNumber);
+      this.#storedUpTo = Math.max(this.#storedUpTo, this.#backlog.lastNumber);
       this.#backlog.release(this.#doneUpTo);
       this.#resumePublishers();
     }
@@ -457,8 +512,26 @@ export class QueueReader implements Reader, Receiver, SessionReader {
     return memory > share.unsyncedBytesMax || durability.isFull;
   }
 
-  #store(message: Message): boolean {
-    return this.#parts.durable.store(message, 1, message.retain, null, null);
+  #keepingOf(message: Message): Keeping {
+    const keeping = this.keeping?.(message) ?? 'sync';
+    if (keeping !== 'memory') return keeping;
+    const unsynced = this.#unsyncedBytes + this.#unsyncedMessages * packetOverheadBytes;
+    return this.#held.unstoredBytes + unsynced < unstoredBytesMax ? 'memory' : 'sync';
+  }
+
+  /** @returns false if the accept log is full */
+  #keep(message: Message, keeping: Keeping): boolean {
+    const { durable, clock } = this.#parts;
+    if (keeping === 'memory') {
+      const [packet, timeMs] = [packetOf(message), clock.calendarMs()];
+      this.#following.push({ number: durable.queue.nextNumber, packet, timeMs });
+      durable.queue.nextNumber += 1;
+      this.offered(packet.length, timeMs, false);
+      this.#passOn();
+    }
+    this.#isSaving = keeping === 'save';
+    const needsLog = keeping === 'save' || keeping === 'sync';
+    return !needsLog || durable.store(message, 1, message.retain, null, null);
   }
 
   /** Null if no message is numbered above `after`. */

@@ -22,6 +22,16 @@ export interface ReaderOptions extends Partial<ReaderBounds> {
   readonly part?: 'first' | 'other' | undefined;
 }
 
+/**
+ * How a reader keeps one message.
+ *
+ * - `sync`: on the disk, before the message can be read. This is the default.
+ * - `save`: on the disk, but QoS 0 shares a later sync, and with autosave `add` waits for no sync.
+ * - `memory`: in memory, so the end of the broker loses it. Beyond 4 MiB, this counts as `sync`.
+ * - `skip`: not at all.
+ */
+export type Keeping = 'sync' | 'save' | 'memory' | 'skip';
+
 /** Messages in order. The arrays are the caller's and can be transferred to another thread. */
 export interface ReadBatch {
   /** PUBLISH packets of MQTT 5, back to back; `ends[i]` is the end of packet i. */
@@ -44,7 +54,7 @@ export interface ReaderStats {
   readonly dropped: number;
   /** All messages up to this number are done or dropped. */
   readonly doneUpTo: number;
-  /** The number of the newest durable message; 0 if there never was one. */
+  /** The number of the newest message that can be read; 0 if there never was one. */
   readonly lastNumber: number;
 }
 
@@ -60,6 +70,12 @@ export interface ReaderStats {
  */
 export interface Reader {
   readonly stats: ReaderStats;
+  /** Chooses how to keep each published message. A crash may give out the numbers of `memory` again. */
+  keeping?: ((message: Pick<MessageInit, 'qos' | 'retain'>) => Keeping) | undefined;
+  /** Makes the messages that wait for a shared sync readable. */
+  flush?(): Promise<void>;
+  /** Makes the readable messages durable that are only in memory. Rejects with `EngineError`. */
+  save?(): Promise<void>;
   /**
    * Waits for the next messages. A message above `bytesMax` comes alone.
    * @returns null after {@link close}, or when `signal` aborts. Rejects with `EngineError`.
@@ -80,9 +96,10 @@ export interface Reader {
   leadMs(number?: number): number;
   /**
    * Queues messages for this reader alone. Stops at the first one for which there is no room.
-   * @returns how many were taken, once they are durable
+   * @param usesKeeping {@link keeping} applies to these messages too
+   * @returns how many were taken, once they are durable or kept as `keeping` says
    */
-  add(messages: readonly MessageInit[]): Promise<number>;
+  add(messages: readonly MessageInit[], usesKeeping?: boolean): Promise<number>;
   /**
    * Counts `bytes` that the consumer keeps elsewhere against `bytesMax`, in place of the last value.
    * They leave less room for `add` and for `whenFull: 'refuse'`, but never make the reader drop.
