@@ -95,6 +95,8 @@ export class DeadLetters {
 
   add(letters: readonly DeadLetter[]): Promise<void> {
     return this.#turns.run(async () => {
+      // No letter may name a number that a crash would give out again.
+      await this.#reader.save?.();
       for (const group of inChunks(letters)) {
         const stored = group.map(letter => ({
           ...letter,

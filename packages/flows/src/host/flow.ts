@@ -267,7 +267,7 @@ export class Flow {
     const { state, monitor, clock, onConnection } = this.parts;
     while (!stop.aborted) {
       const signal = AbortSignal.any([stop]);
-      const port = new ReaderPort(this.parts, job.flow, signal);
+      const port = new ReaderPort(this.parts, job, signal);
       try {
         // No remote may see an identity that a crash would forget.
         await state.save();

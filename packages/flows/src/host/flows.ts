@@ -13,6 +13,7 @@ import {
 import { gatherStatus } from '@godwit/runtime/internal';
 import type { Engine } from '@godwit/storage';
 import { bridgeFiltersOf } from '../config/bridge-filters.ts';
+import { needsNoThread } from '../config/bridge-flows.ts';
 import { isOneWay } from '../config/find-loop.ts';
 import { idConflictsOf } from '../config/id-conflicts.ts';
 import { hideSecret, readRemote } from '../config/read-remote.ts';
@@ -432,6 +433,7 @@ export class Flows {
         target: bridgeFiltersOf(flow.to, settings),
       },
       isOneWay: isOneWay(flow, settings),
+      needsNoThread: needsNoThread(flow, settings),
       conflicts: idConflictsOf(flow, settings),
       brokerId,
       siteName: siteNameOf(settings),

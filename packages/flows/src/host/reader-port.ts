@@ -3,14 +3,16 @@
 import type { Broker, MessageInit, PublishedDurably, Reader } from '@godwit/broker';
 import { type Clock, sleep } from '@godwit/runtime';
 import { affordable } from '@godwit/runtime/memory';
+import { isBridgeFlow } from '../config/bridge-flows.ts';
 import { defaultBytesMax, type FlowSettings } from '../config/settings.ts';
 import type { StoredBirths } from '../decode/decoder.ts';
 import { lastNumberOfSiteId, numberOfSiteId, siteIdOf } from '../remotes/mqtt/site-marks.ts';
 import type { BatchBounds, Position, Role } from '../remotes/remote.ts';
 import { parseEndpoint } from '../rules/endpoint.ts';
-import type { DeadLetter, FlowCounts, FlowPort, Outage, Start } from '../run/flow-port.ts';
+import type { DeadLetter, FlowCounts, FlowJob, FlowPort, Outage, Start } from '../run/flow-port.ts';
 import { decodeMessage, type TimedBatch } from '../run/queued-message.ts';
 import type { BirthLog } from './birth-log.ts';
+import { keepingOf, type TargetState } from './bridge-keeping.ts';
 import type { DeadLetters } from './dead-letters.ts';
 import type { FlowLog, FlowMonitor } from './flow-monitor.ts';
 import { RetainedRefill } from './retained-refill.ts';
@@ -73,20 +75,31 @@ export class ReaderPort implements FlowPort {
   /** Ends the reads of the current connection. */
   #reads = new AbortController();
   readonly #refill: RetainedRefill;
+  readonly #isBridge: boolean;
+  #target: TargetState = 'starting';
   #warnedAt = -1;
   #keepsPositions = false;
   #connection = 0;
 
-  constructor(parts: FlowParts, flow: FlowSettings, stop: AbortSignal) {
+  constructor(parts: FlowParts, { flow, source, target }: FlowJob, stop: AbortSignal) {
     this.#parts = parts;
     this.#flow = flow;
     this.#stop = stop;
     this.#refill = new RetainedRefill(parts, parseEndpoint(flow.from).place, stop);
+    this.#isBridge = isBridgeFlow(flow, source, target);
+    if (!this.#isBridge) return;
+    parts.reader.keeping = message => {
+      const keeping = keepingOf(flow, message, this.#target);
+      // The sender counts the messages that it skips in the same way.
+      if (keeping === 'skip') parts.monitor.count({ done: 1 });
+      return keeping;
+    };
   }
 
   /** Call it when the run has ended. */
   close(): void {
     this.#reads.abort();
+    this.#parts.reader.keeping = undefined;
   }
 
   async rewind(stored: Position | null | undefined): Promise<Start> {
@@ -95,6 +108,7 @@ export class ReaderPort implements FlowPort {
     this.#reads.abort();
     this.#reads = new AbortController();
     const connection = ++this.#connection;
+    this.#noteTarget('up');
     reader.again();
     if (stored !== undefined) this.#compare(stored);
     this.#keepsPositions = stored !== undefined;
@@ -128,6 +142,8 @@ export class ReaderPort implements FlowPort {
     }
     parts.sentUpTo = Math.max(parts.sentUpTo, batch.numbers.at(-1)!);
     const hasMore = parts.reader.stats.lastNumber > batch.numbers.at(-1)!;
+    // A bridge may run on the broker's thread, where clients need their turn between its batches.
+    if (hasMore && this.#isBridge) await new Promise<void>(resolve => parts.clock.defer(resolve));
     return { ...withSteadyTimes(batch, parts.reader, parts.clock), hasMore };
   }
 
@@ -247,12 +263,17 @@ export class ReaderPort implements FlowPort {
     }
   }
 
-  add(messages: readonly MessageInit[]): Promise<number> {
-    return this.#parts.reader.add(this.#parts.isCurrent() ? messages : []);
+  async add(messages: readonly MessageInit[]): Promise<number> {
+    const { reader, clock, isCurrent } = this.#parts;
+    // Without a sync to wait for, a bridge's source would outrun its target.
+    if (this.#isBridge && reader.stats.waitingMessages > 0)
+      await new Promise<void>(resolve => clock.defer(resolve));
+    return await reader.add(isCurrent() ? messages : [], true);
   }
 
   publish(messages: readonly MessageInit[]): Promise<PublishedDurably> {
-    return this.#parts.broker.publishDurably(this.#parts.isCurrent() ? messages : []);
+    const { broker, isCurrent } = this.#parts;
+    return broker.publishDurably(isCurrent() ? messages : [], !this.#isBridge);
   }
 
   async previousPlace(): Promise<string | undefined> {
@@ -283,6 +304,7 @@ export class ReaderPort implements FlowPort {
     const { monitor, state, onConnection } = this.#parts;
     const end = parseEndpoint(role === 'source' ? this.#flow.from : this.#flow.to);
     monitor.report(role, end.remote, outage);
+    if (role === 'target') this.#noteTarget(outage === null ? 'up' : 'down');
     onConnection();
     if (role !== 'source' || outage !== null) return;
     state.of(this.#flow.name).source = end;
@@ -300,6 +322,15 @@ export class ReaderPort implements FlowPort {
 
   async countSkipped(count: number): Promise<void> {
     this.#parts.monitor.skippedRows += count;
+  }
+
+  /** An outage stores the messages that a bridge has in memory. Its end makes the stored ones readable. */
+  #noteTarget(state: TargetState): void {
+    const { reader } = this.#parts;
+    this.#target = state;
+    if (state === 'up') void reader.flush?.();
+    // The engine itself reports a failure of the disk.
+    else reader.save?.().catch(() => {});
   }
 
   /**

@@ -66,7 +66,7 @@ export class RetainedRefill {
       if (queued.has(message.topic)) return;
       // The rest of an expiry interval counts from now.
       const timeMs = properties.messageExpiryInterval === undefined ? setAtSeconds * 1000 : 0;
-      if ((await reader.add([toQueued({ ...message, properties }, 'state', timeMs)])) === 0)
+      if ((await reader.add([toQueued({ ...message, properties }, 'state', timeMs)], true)) === 0)
         isWhole = false;
       else queued.add(message.topic);
     };

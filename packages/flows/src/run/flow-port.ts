@@ -30,6 +30,8 @@ export interface FlowJob {
   readonly bridgeFilters?: Readonly<Record<Role, readonly string[] | undefined>>;
   /** The flow goes from remote to remote, and no chain of flows leads back to its source. */
   readonly isOneWay?: boolean;
+  /** The flow may run on the broker's thread. */
+  readonly needsNoThread?: boolean;
   /** The reason for each end that must not connect, because another end has its client identifier. */
   readonly conflicts?: Readonly<Partial<Record<Role, string>>>;
 }
@@ -111,7 +113,7 @@ export interface FlowPort extends BirthSource {
   ): Promise<void>;
   /** Publishes and counts commands that ask Sparkplug nodes for a new birth. */
   askForBirths(commands: readonly MessageInit[]): Promise<void>;
-  /** Queues messages from the source durably. Resolves with how many there was room for. */
+  /** Queues messages durably, or as a bridge keeps them. Resolves with how many there was room for. */
   add(messages: readonly MessageInit[]): Promise<number>;
   publish(messages: readonly MessageInit[]): Promise<PublishedDurably>;
   /** The place that the flow read from before, if it was another one at the same remote. */

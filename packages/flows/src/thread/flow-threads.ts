@@ -1,4 +1,4 @@
-/** Spreads the runs of flows over threads. A thread starts with its first run. */
+/** Spreads the runs of flows over threads. A thread starts with its first run, and a plain bridge needs none. */
 import type { Clock } from '@godwit/runtime';
 import { parseRemoteUrl } from '../config/remote-address.ts';
 import { mqttKind } from '../remotes/mqtt/mqtt-kind.ts';
@@ -17,8 +17,11 @@ interface Row {
 
 export class FlowThreads {
   readonly #all: readonly Row[];
+  readonly #clock: Clock;
+  #local: FlowRunner | undefined;
 
   constructor(clock: Clock, count: number) {
+    this.#clock = clock;
     this.#all = Array.from({ length: count }, () => ({
       thread: new FlowThread(clock),
       runs: [],
@@ -28,6 +31,12 @@ export class FlowThreads {
 
   /** Runs a flow on the thread with the fewest runs. Bridges take the last, which is filled last. */
   readonly run: FlowRunner = async (job, port, stop) => {
+    // An operator who has asked for several threads wants the work spread.
+    if (job.needsNoThread && this.#all.length === 1) {
+      const { localRunner } = await import('../run/run-flow.ts');
+      this.#local ??= localRunner(this.#clock);
+      return await this.#local(job, port, stop);
+    }
     const chosen = isBridge(job)
       ? this.#all.at(-1)!
       : this.#all.toSorted((a, b) => a.runs.length - b.runs.length)[0];
