@@ -46,10 +46,14 @@ function secretAccess(file: string): FileAccess {
 /**
  * Replaces a file atomically, keeping its owner and mode. A new file is private to its writer and
  * the broker, whatever the umask is. A file that cannot be replaced, such as one that is mounted
- * singly into a container, is overwritten in place.
+ * singly into a container, is overwritten in place. A device or a pipe is only written to.
  */
 export function writeForBroker(path: string, content: string | Uint8Array): void {
   const found = statSync(path, { throwIfNoEntry: false });
+  if (found?.isFile() === false) {
+    writeFileSync(path, content);
+    return;
+  }
   const file = found === undefined ? resolve(path) : realpathSync(path);
   try {
     replaceFile(file, content, found ?? secretAccess(file));
