@@ -22,6 +22,11 @@ const TINY_OPTIONS = ['--max-semi-space-size=1', '--initial-old-space-size=8', '
 const CLOSED_DESCRIPTOR_MAX = 16;
 /** Without a handler, SIGUSR1 opens Node's debugger and the other two end the process. */
 const IGNORED = /** @type {const} */ (['SIGHUP', 'SIGUSR1', 'SIGUSR2']);
+/**
+ * Mosquitto 2.1 reopens its log on SIGRTMIN, which is 34 with glibc and 35 with musl. Node cannot
+ * handle these signals, but goes on ignoring them if a shell has done so before it.
+ */
+const IGNORING_SHELL = ['/bin/sh', '-c', `trap '' 34 35; exec "$@"`, 'sh'];
 const FORWARDED = /** @type {const} */ (['SIGINT', 'SIGTERM', 'SIGHUP']);
 
 /**
@@ -98,8 +103,25 @@ function startAnewWith(options, variables) {
   if ((missing.length === 0 && variables === null) || process.platform === 'win32' || hasSocket())
     return;
   if (namedDescriptors().length > 0) return;
-  const args = [...process.execArgv, ...missing, ...process.argv.slice(1)];
-  process.execve?.(process.execPath, [process.execPath, ...args], { ...variables, ...process.env });
+  const command = [
+    ...(needsShell() ? IGNORING_SHELL : []),
+    process.execPath,
+    ...process.execArgv,
+    ...missing,
+    ...process.argv.slice(1),
+  ];
+  process.execve?.(command[0], command, { ...variables, ...process.env });
+}
+
+/** Whether the process serves a `mosquitto.conf`, and can pass a shell without losing a variable. */
+function needsShell() {
+  return (
+    process.platform === 'linux' &&
+    process.argv[2] === 'serve' &&
+    process.argv.some(arg => arg === '--as-mosquitto' || arg.endsWith('.conf')) &&
+    Object.keys(process.env).every(name => /^[a-z_]\w*$/i.test(name)) &&
+    existsSync(IGNORING_SHELL[0])
+  );
 }
 
 /** @param {string} name an option of Node, which the user may have spelled with underscores */
