@@ -1,5 +1,11 @@
 #!/bin/sh
 # The image's entry point. Without a command, it serves with the first configuration that exists.
+# Under a very low limit, Node takes minutes to reach its own warning.
+limit=$(cat /sys/fs/cgroup/memory.max /sys/fs/cgroup/memory/memory.limit_in_bytes 2> /dev/null)
+if [ "$limit" -lt 83886080 ] 2> /dev/null; then
+  echo "godwit: warning: the memory limit is $((limit / 1048576)) MiB, but the broker needs at least 80 MiB;" \
+    'raise the limit, or the system may stall or kill the broker' >&2
+fi
 # The data's volume remembers the defaults with which it has begun. A configuration's own key wins.
 defaults=${GODWIT_DEFAULTS_FILE:-/var/lib/godwit/defaults}
 note_defaults() { echo 0.8 > "$defaults"; }

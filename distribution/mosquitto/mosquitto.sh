@@ -1,5 +1,13 @@
 #!/bin/sh
 # The command "mosquitto" of the image that takes Mosquitto's place. It runs "godwit serve".
+# Under a very low limit, Node takes minutes to reach its own warning.
+limit=$(cat /sys/fs/cgroup/memory.max /sys/fs/cgroup/memory/memory.limit_in_bytes 2> /dev/null)
+if [ "$limit" -lt 83886080 ] 2> /dev/null; then
+  echo "mosquitto: warning: the memory limit is $((limit / 1048576)) MiB, but the broker needs at least 80 MiB;" \
+    'raise the limit, or the system may stall or kill the broker' >&2
+fi
+# Mosquitto 2.1 reopens its log on SIGRTMIN, which is 34 with glibc and 35 with musl. Godwit does so for each write.
+trap '' 34 35
 usage='Usage: mosquitto [-c FILE] [-p PORT] [-d] [-q] [-v] [--test-config]'
 refuse() { printf 'mosquitto: %s\n%s\n' "$1" "$usage" >&2; exit 3; }
 conf=/dev/null port= mode=serve
