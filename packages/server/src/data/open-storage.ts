@@ -19,6 +19,7 @@ import { refuseNodeFolder, removeMarker } from './copy-marker.ts';
 import { refuseDivided } from './home-folders.ts';
 
 const mib = 1024 ** 2;
+const daySeconds = 86_400;
 /** A replicated log is trimmed file by file, so smaller files free the log servers' space sooner. */
 const replicatedSegmentBytes = 16 * mib;
 /** A database keeps up to three files of each log beyond the live data, and Redis keeps them in RAM. */
@@ -65,24 +66,25 @@ export interface OpenStorage {
 
 /**
  * Takes the data directory. What is in it is read by the broker, when it starts.
+ * @param config with `isTemporary`, no later run reads the data, so only a lack of memory writes it
  * @param disk used in place of the folder
  * @throws EngineError when it is in use or damaged, Error of the system when it cannot be opened
  */
 export async function openStorage(
   dataDir: string,
-  config: StorageConfig,
+  config: StorageConfig & { readonly isTemporary?: boolean },
   disk?: Disk,
   part?: StoragePart,
   newEngine: NewEngine = options => new LocalEngine(options),
   onDamage?: LocalEngineOptions['onDamage'],
 ): Promise<OpenStorage> {
   const { folder = '.', count = 1, quotaShare } = part ?? {};
-  const { bytesMax } = config;
+  const { bytesMax, isTemporary = false, autosaveSeconds = isTemporary ? daySeconds : 0 } = config;
   const cacheBytesMax = Math.floor(config.cacheBytesMax / count);
   if (disk === undefined && part === undefined) refuseDivided(dataDir);
   if (disk === undefined) refuseNodeFolder(dataDir);
   const data = await DataDirectory.open(
-    disk ?? (await NodeDisk.open(part ? join(dataDir, folder) : dataDir)),
+    disk ?? (await NodeDisk.open(part ? join(dataDir, folder) : dataDir, !isTemporary)),
   );
   if (disk === undefined) await Promise.all([removeMarker(dataDir), removeManifest(dataDir)]);
   const lentSegmentBytes = config.url === undefined ? replicatedSegmentBytes : databaseSegmentBytes;
@@ -101,7 +103,7 @@ export async function openStorage(
     limits,
     quotaShare,
     syncIntervalMs,
-    autosaveMs: 1000 * (config.autosaveSeconds ?? 0),
+    autosaveMs: 1000 * autosaveSeconds,
     // A failover is routine in a cluster, and must not take retained messages back in time.
     syncsEachEntry: disk !== undefined,
     reportsUncertain: config.url !== undefined,

@@ -34,7 +34,7 @@ export async function openHome(
   const readers = role.isFirst ? await checkedReaders(config) : {};
   const security = await securityOf(config);
   if (loaded !== null && role.isFirst) warnOfMisplacedData(loaded, host.front.log);
-  const storage = await storageOf(config.storage, host);
+  const storage = await storageOf(config.storage, host, hasTemporaryData(loaded, host));
   return { config, loaded, clock, host, role, readers, security, storage };
 }
 
@@ -60,7 +60,7 @@ export function newBroker(
       sessionTakeover: config.auth.sessionTakeover,
       unavailablePolicy: config.auth.unavailablePolicy,
       ...(storage !== null && { engine: storage.engine, readers }),
-      ack: config.storage.autosaveSeconds === undefined ? config.storage.ack : 'memory',
+      ack: storage?.engine.accepts.autosaves ? 'memory' : config.storage.ack,
       ackRules: config.storage.ackRules,
       clock,
       willGraceMs: host.willGraceMs ?? 0,
@@ -89,15 +89,24 @@ export function ownLimits(role: HomeRole, limits: Partial<Limits>): Partial<Limi
   return role.limitsOf?.(limits) ?? limits;
 }
 
+/** Whether the data directory lasts only for this run, as for a `mosquitto.conf` without persistence. */
+function hasTemporaryData(loaded: LoadedConfig | null, host: ServerHost): boolean {
+  return loaded?.mosquitto?.isTemporary === true && host.disk === undefined;
+}
+
 /** Imports the storage code lazily, so that an in-memory server does not load it. */
-async function storageOf(config: StorageConfig, host: ServerHost): Promise<OpenStorage | null> {
+async function storageOf(
+  config: StorageConfig,
+  host: ServerHost,
+  isTemporary: boolean,
+): Promise<OpenStorage | null> {
   const { dataDir } = config;
   if (dataDir === undefined) return null;
   const { openStorage } = await import('../data/open-storage.ts');
   try {
     return await openStorage(
       dataDir,
-      config,
+      { ...config, isTemporary },
       host.disk,
       host.home?.storagePart,
       host.standIns?.newEngine,

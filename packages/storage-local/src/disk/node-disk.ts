@@ -22,8 +22,10 @@ const { O_CREAT, O_DSYNC, O_EXCL, O_RDONLY, O_RDWR, O_WRONLY } = constants;
 export class NodeDisk implements Disk {
   readonly name: string;
   readonly #isReadOnly: boolean;
+  readonly #syncs: boolean;
 
-  private constructor(path: string, isReadOnly = false) {
+  private constructor(path: string, isReadOnly = false, syncs = true) {
+    this.#syncs = syncs;
     this.name = path;
     this.#isReadOnly = isReadOnly;
   }
@@ -33,24 +35,27 @@ export class NodeDisk implements Disk {
     return new NodeDisk(path, true);
   }
 
-  /** Rejects with the system's error if the directory cannot be created. */
-  static async open(path: string): Promise<NodeDisk> {
+  /**
+   * Rejects with the system's error if the directory cannot be created.
+   * @param syncs with false, no file is ever synced; only for data that no later run reads
+   */
+  static async open(path: string, syncs: boolean = true): Promise<NodeDisk> {
     await mkdir(path, { recursive: true, mode: 0o700 });
     // Also for an empty folder that an installer, or a start that crashed, has just made.
     if (!(await readdir(path)).some(name => name.endsWith('.log')))
       await syncParents(resolve(path));
-    return new NodeDisk(path);
+    return new NodeDisk(path, false, syncs);
   }
 
   async open(name: string, create: boolean): Promise<DiskFile> {
     const access = this.#isReadOnly ? O_RDONLY : O_RDWR;
     const flags = create ? access | O_CREAT | O_EXCL : access;
-    return new NodeFile(await open(join(this.name, name), flags, 0o600));
+    return new NodeFile(await open(join(this.name, name), flags, 0o600), this.#syncs);
   }
 
   async openSyncing(name: string): Promise<SyncingFile | null> {
     // Elsewhere, O_DSYNC is missing or leaves the data in the drive's cache.
-    if (process.platform !== 'linux') return null;
+    if (process.platform !== 'linux' || !this.#syncs) return null;
     return open(join(this.name, name), O_WRONLY | O_DSYNC).then(
       handle => new NodeFile(handle),
       () => null,
@@ -71,7 +76,7 @@ export class NodeDisk implements Disk {
   }
 
   syncDirectory(): Promise<void> {
-    return syncFolder(this.name);
+    return this.#syncs ? syncFolder(this.name) : Promise.resolve();
   }
 
   freeBytes(): Promise<number> {
@@ -118,12 +123,14 @@ async function syncParents(path: string): Promise<void> {
 
 class NodeFile implements DiskFile {
   readonly #handle: FileHandle;
+  readonly #syncs: boolean;
   /** The number of writes in flight. The handle does not know them, so `close` must wait for them. */
   #writes = 0;
   /** Resolves when no write is in flight; null until `close` waits for that. */
   #drained: PromiseWithResolvers<void> | null = null;
 
-  constructor(handle: FileHandle) {
+  constructor(handle: FileHandle, syncs = true) {
+    this.#syncs = syncs;
     this.#handle = handle;
   }
 
@@ -154,7 +161,7 @@ class NodeFile implements DiskFile {
   }
 
   datasync(): Promise<void> {
-    return this.#handle.datasync();
+    return this.#syncs ? this.#handle.datasync() : Promise.resolve();
   }
 
   truncate(size: number): Promise<void> {
