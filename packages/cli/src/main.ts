@@ -108,7 +108,8 @@ Prints a script that completes commands and options. The Debian package installs
 export async function main(args: readonly string[]): Promise<number> {
   process.stdout.on('error', error => {
     // In `godwit … | head`, the reader closes the pipe early.
-    if ((error as NodeJS.ErrnoException).code !== 'EPIPE') throw error;
+    // A server reports a failure of its log itself, and serves on.
+    if ((error as NodeJS.ErrnoException).code !== 'EPIPE' && args[0] !== 'serve') throw error;
   });
   const [name = 'help', ...rest] = args;
   // The launcher handles the signals of `serve`.

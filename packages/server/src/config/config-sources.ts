@@ -54,13 +54,15 @@ export interface MosquittoData {
   readonly autosaveSeconds?: number | undefined;
   /** There is no persistence, so the data directory, if any, lasts only for one run. */
   readonly isTemporary: boolean;
-  /** Absent without `log_dest file`. */
+  /** Absent unless `log_dest` names a file, `stdout` or `stderr`. */
   readonly log?: MosquittoLogSettings | undefined;
 }
 
-/** The log file of a `mosquitto.conf`. */
+/** The log of a `mosquitto.conf`. */
 export interface MosquittoLogSettings {
-  readonly file: string;
+  readonly file: string | undefined;
+  /** The standard streams that get the lines too. */
+  readonly streams: readonly ('stdout' | 'stderr')[];
   /** The values of `log_type` that are in force. */
   readonly types: readonly string[];
   /** The value of `connection_messages`. */

@@ -9,7 +9,7 @@ import type { OpenedHome } from './open-home.ts';
 import type { Part } from './part-list.ts';
 
 export interface MosquittoState {
-  /** Absent until a `mosquitto.conf` names a log file. */
+  /** Absent until a `mosquitto.conf` names a destination for its log. */
   mosquittoLog?: MosquittoLog;
   /** Describes the sessions that Mosquitto's bridges have left. Absent without such bridges. */
   deadSessionFaults?: () => readonly string[];

@@ -6,7 +6,7 @@ import { Fixture } from '@godwit/testkit/fixture';
 import { Log } from '../log/log.ts';
 import { LogFile } from './log-file.ts';
 
-const settings = { types: [], hasConnections: true, timeFormat: null };
+const settings = { streams: [], types: [], hasConnections: true, timeFormat: null };
 const isLinux = process.platform === 'linux';
 
 async function bench(t: TestContext) {

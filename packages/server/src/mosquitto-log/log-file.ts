@@ -1,5 +1,5 @@
 /**
- * Appends to the file of `log_dest file`, without ever blocking or failing its caller. The file is
+ * Appends to one destination of `log_dest`, without ever blocking or failing its caller. A file is
  * opened anew for each batch of lines, so a rotation or a repaired folder takes effect by itself.
  */
 import { constants } from 'node:fs';
@@ -11,12 +11,14 @@ import { strftime } from './strftime.ts';
 
 /** Upper bound on the characters that wait for a slow disk. Further lines are dropped and counted. */
 const waitingLengthMax = 1024 ** 2;
-const faultKey = 'log file';
 /** Without `O_NONBLOCK`, a named pipe that nobody reads would hold a thread for ever. */
 const flag =
   constants.O_WRONLY | constants.O_APPEND | constants.O_CREAT | (constants.O_NONBLOCK ?? 0);
 
+export type Destination = 'file' | 'stdout' | 'stderr';
+
 export class LogFile {
+  readonly #destination: Destination;
   readonly #front: Pick<FrontEnd, 'log' | 'faults'>;
   readonly #clock: Clock;
   #settings: MosquittoLogSettings | undefined;
@@ -30,14 +32,21 @@ export class LogFile {
   #isWriting = false;
   #stamp = { second: -1, text: '' };
 
-  constructor(front: Pick<FrontEnd, 'log' | 'faults'>, clock: Clock) {
+  constructor(
+    front: Pick<FrontEnd, 'log' | 'faults'>,
+    clock: Clock,
+    destination: Destination = 'file',
+  ) {
+    this.#destination = destination;
     this.#front = front;
     this.#clock = clock;
   }
 
   /** Creates the file, or reports why it cannot be written. Undefined turns the file off. */
   use(settings: MosquittoLogSettings | undefined): void {
-    this.#settings = settings;
+    const to = this.#destination;
+    const isNamed = to === 'file' ? settings?.file !== undefined : settings?.streams.includes(to);
+    this.#settings = isNamed ? settings : undefined;
     this.#stamp.second = -1;
     this.#flushSoon();
   }
@@ -84,10 +93,12 @@ export class LogFile {
 
   async #append(lines: readonly string[]): Promise<void> {
     const { log, faults } = this.#front;
-    const file = this.#settings?.file;
+    const to = this.#destination;
+    const [faultKey, file] = [`log ${to}`, to === 'file' ? this.#settings?.file : to];
     try {
       const text = `${this.#isTorn ? '\n' : ''}${lines.join('')}`;
-      if (file !== undefined) await appendFile(file, text, { flag, mode: 0o600 });
+      if (to !== 'file') await writeStream(process[to], text);
+      else if (file !== undefined) await appendFile(file, text, { flag, mode: 0o600 });
     } catch (error) {
       const { message, syscall } = error as NodeJS.ErrnoException;
       const fault = `the log file ${file} cannot be written: ${message}`;
@@ -104,4 +115,11 @@ export class LogFile {
     faults.delete(faultKey);
     if (lost > 0) log.warn('the log file lacks some lines', { lost });
   }
+}
+
+/** Resolves when the system has taken the text, so that a reader who stalls lets no text pile up. */
+async function writeStream(stream: NodeJS.WriteStream, text: string): Promise<void> {
+  if (text === '') return;
+  const error = await new Promise<Error | null | undefined>(done => stream.write(text, done));
+  if (error) throw error;
 }

@@ -1,4 +1,4 @@
-/** Connects one home to the file of `log_dest file`. The first home writes the lines of all homes. */
+/** Connects one home to the destinations of `log_dest`. The first home writes the lines of all homes. */
 import type { RefusalLog } from '@godwit/broker';
 import type { Clock } from '@godwit/runtime';
 import type { Observers } from '../access/observers.ts';
@@ -18,26 +18,37 @@ interface Parts {
 export class MosquittoLog {
   readonly lines: MosquittoLines;
   readonly #observers: Observers;
-  /** Null on all homes but the first. */
-  readonly #file: LogFile | null;
+  /** Empty on all homes but the first. */
+  readonly #files: readonly LogFile[];
+  /** The lines being written are a copy of Godwit's own log, which standard error has already. */
+  #isCopy = false;
   #stopObserving: (() => void) | undefined;
 
   constructor({ front, clock, observers, refusals, isFirst }: Parts) {
-    const file = isFirst ? new LogFile(front, clock) : null;
+    const destinations = isFirst ? (['file', 'stdout', 'stderr'] as const) : [];
+    this.#files = destinations.map(to => new LogFile(front, clock, to));
     this.lines = new MosquittoLines(lines => front.writeLogFile(lines), clock);
     this.#observers = observers;
-    this.#file = file;
     refusals.watch(entry => this.lines.refusal(entry));
-    if (file === null) return;
-    front.writeLogFile = lines => file.write(lines);
-    front.log.copyTo(record => this.lines.record(record));
+    if (!isFirst) return;
+    const [file, stdout, stderr] = this.#files;
+    front.writeLogFile = lines => {
+      file.write(lines);
+      stdout.write(lines);
+      if (!this.#isCopy) stderr.write(lines);
+    };
+    front.log.copyTo(record => {
+      this.#isCopy = true;
+      this.lines.record(record);
+      this.#isCopy = false;
+    });
   }
 
-  /** Applies the settings of Mosquitto's log file. Undefined turns that file off. */
+  /** Applies the settings of Mosquitto's log. Undefined turns that log off. */
   use(settings: MosquittoLogSettings | undefined): void {
     const { lines } = this;
     lines.settings = settings;
-    this.#file?.use(settings);
+    for (const file of this.#files) file.use(settings);
     this.#stopObserving?.();
     if (!lines.has('subscribe') && !lines.has('unsubscribe')) return;
     this.#stopObserving = this.#observers.add({

@@ -86,12 +86,14 @@ suite('a mosquitto.conf as the configuration', () => {
     const file = 'log_dest file @/a b.log';
     const usual = {
       file: site.path('a b.log'),
+      streams: [],
       types: ['error', 'warning', 'notice', 'information'],
       hasConnections: true,
       timeFormat: '%s',
     };
     for (const [text, changes] of [
-      [`log_dest stdout\n${file} # mine\nlog_dest stderr`, {}],
+      [`log_dest stdout\n${file} # mine\nlog_dest stderr`, { streams: ['stdout', 'stderr'] }],
+      ['log_dest stdout # for Docker', { file: undefined, streams: ['stdout'] }],
       [`${file}\nlog_type all\nlog_type none\nlog_type error # only`, { types: ['error'] }],
       [`${file}\nconnection_messages false`, { hasConnections: false }],
       [`${file}\nlog_timestamp_format %F %T`, { timeFormat: '%F %T' }],
