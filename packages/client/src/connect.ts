@@ -8,6 +8,7 @@ import {
   webSocketTransport,
 } from './network/web-socket-transport.ts';
 import type { ClientOptions } from './options/options.ts';
+import { newUrl } from './portable.ts';
 import { SessionClient } from './session-client.ts';
 
 /** One server, or several for failover, in the order in which they are tried. */
@@ -54,7 +55,7 @@ export async function connect(
  * @throws TypeError, RangeError for an invalid URL or option
  */
 export function createClient(urls: ServerUrls, options: ClientOptions = {}): Client {
-  const parsed = [urls].flat().map(url => new URL(url));
+  const parsed = [urls].flat().map(url => newUrl(url));
   if (parsed.length === 0) throw new TypeError('no URL was given');
   if (!options.transport) {
     parsed.forEach(requireWebSocket);

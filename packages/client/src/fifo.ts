@@ -29,7 +29,7 @@ export class Fifo<T> {
 
   /** Puts items before all others, in their order. */
   unshift(items: readonly T[]): void {
-    this.#first = this.#first.concat(items.toReversed());
+    this.#first = this.#first.concat([...items].reverse());
   }
 
   /** Removes and returns all items. */

@@ -10,10 +10,49 @@ export function withResolvers<T>(): PromiseWithResolvers<T> {
   return result;
 }
 
+const urlParts =
+  /^([a-z][\w+.-]*:)\/\/(?:([^:/?#]*)(?::([^/?#]*))?@)?((\[[\da-f:.]+\]|[^\s:/?#@[]+)(?::(\d{1,5}))?)(\/[^?#]*)?(\?[^#]*)?(?:#|$)/i;
+
+/**
+ * `new URL()`. The `URL` of React Native finds a host and a path only after `http:` and `https:`, so
+ * there the result is a plain object with the fields that the client reads.
+ * @throws TypeError for an invalid URL
+ */
+export function newUrl(given: string | URL): URL {
+  if (new URL('ws://a').host === 'a') return new URL(given);
+  const href = `${given}`.trim();
+  const parts = urlParts.exec(href);
+  if (!parts) throw new TypeError('Invalid URL');
+  const [
+    ,
+    scheme,
+    username = '',
+    password = '',
+    host,
+    hostname,
+    port = '',
+    pathname = '/',
+    search = '',
+  ] = parts;
+  const fields = { href, username, password, host, hostname, port, pathname, search };
+  return { ...fields, protocol: scheme.toLowerCase(), toString: () => href } as URL;
+}
+
+/** `controller.abort(reason)`. Up to version 0.86, the signals of React Native drop the reason. */
+export function abortWith(controller: AbortController, reason: unknown): void {
+  if (!('reason' in controller.signal)) Object.assign(controller.signal, { reason });
+  controller.abort(reason);
+}
+
+/** `signal.throwIfAborted()` */
+export function throwIfAborted(signal: AbortSignal): void {
+  if (signal.aborted) throw signal.reason;
+}
+
 /** `URL.parse()`: returns null for an invalid URL. */
 export function parseUrl(text: string): URL | null {
   try {
-    return new URL(text);
+    return newUrl(text);
   } catch {
     return null;
   }

@@ -62,6 +62,10 @@ function scram(
   if (!Number.isInteger(iterationsMax) || iterationsMax < 4_096 || iterationsMax >= 2 ** 31) {
     throw new RangeError(`iterationsMax is ${iterationsMax}; expected 4096 to 2^31-1`);
   }
+  if (typeof crypto === 'undefined')
+    throw new TypeError(
+      'SCRAM needs Web Crypto, which this platform lacks; add a polyfill for the global crypto',
+    );
   // A server keeps its salt, so a reconnect can reuse the derived keys.
   let last: { of: string; keys: Promise<ScramKeys> } | undefined;
   return enhancedAuth({

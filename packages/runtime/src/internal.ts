@@ -14,6 +14,7 @@ export {
   withSpokenProtocol,
 } from './first-bytes.ts';
 export { Pace } from './pace.ts';
+export { plainIntegers } from './random.ts';
 export { waitAtMost } from './wait-at-most.ts';
 export { worstAlarm } from './worst-alarm.ts';
 export { writtenPort } from './written-port.ts';

@@ -15,6 +15,15 @@ export const systemIntegers: Pick<Random, 'uint32'> = {
   uint32: () => crypto.getRandomValues(new Uint32Array(1))[0],
 };
 
+/**
+ * Integers for delays and for names that only have to differ, never for a secret. They come from
+ * `Math.random` where Web Crypto is missing, as in React Native.
+ */
+export const plainIntegers: Pick<Random, 'uint32'> = {
+  uint32: () =>
+    globalThis.crypto?.getRandomValues ? systemIntegers.uint32() : (Math.random() * 2 ** 32) >>> 0,
+};
+
 /** The system's cryptographic source. */
 export const systemRandom: Random = {
   uint32: () => systemIntegers.uint32(),

@@ -12,7 +12,8 @@ import type {
   SubscribePacket,
   UnsubscribePacket,
 } from '@godwit/protocol/client';
-import { type Clock, type Random, systemIntegers } from '@godwit/runtime';
+import type { Clock, Random } from '@godwit/runtime';
+import { plainIntegers } from '@godwit/runtime/internal';
 import { connectPacket } from '../connect-packet.ts';
 import type { MqttError } from '../errors.ts';
 import type { Journal } from '../journal/journal.ts';
@@ -102,7 +103,7 @@ export class Session extends Listeners {
   constructor(options: ClientOptions) {
     super();
     this.clock = options.clock ?? defaultClock();
-    this.random = options.random ?? systemIntegers;
+    this.random = options.random ?? plainIntegers;
     this.configure(options);
   }
 

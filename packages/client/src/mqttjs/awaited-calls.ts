@@ -2,6 +2,7 @@
  * The calls that a program waits for, with a promise or a callback. They fail while the client has
  * stopped reconnecting and has no session to resume, so that the program does not wait for ever.
  */
+import { abortWith } from '../portable.ts';
 export class AwaitedCalls {
   /** Why the client has stopped; undefined while calls may wait. */
   error: Error | undefined;
@@ -12,7 +13,7 @@ export class AwaitedCalls {
     return new Promise((resolve, reject) => {
       const fail = (error: Error): void => {
         reject(error);
-        cancel?.abort(error);
+        if (cancel) abortWith(cancel, error);
       };
       const forget = (): boolean => this.#failers.delete(fail);
       call.then(resolve, reject).then(forget, forget);

@@ -64,7 +64,12 @@ export class Emitter<Events = Record<string, Listener>> {
   off(event: EventName, listener: Listener): this {
     const entries = this.#of(event);
     const last = entries.findLastIndex(entry => entry.listener === listener);
-    return last < 0 ? this : this.#set(event, entries.toSpliced(last, 1));
+    return last < 0
+      ? this
+      : this.#set(
+          event,
+          entries.filter((_, at) => at !== last),
+        );
   }
 
   addListener<E extends EventName>(event: E, listener: ListenerOf<Events, E>): this;

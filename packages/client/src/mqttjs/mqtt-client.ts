@@ -5,7 +5,7 @@
  */
 
 import * as packetType from '@godwit/protocol/packet-types';
-import { systemRandom } from '@godwit/runtime';
+import { plainIntegers } from '@godwit/runtime/internal';
 import {
   type Filters,
   type IClientPublishOptions,
@@ -118,7 +118,7 @@ export class MqttClient extends Emitter<MqttClientEventCallbacks> {
 
   /** A random client id. */
   static defaultId(): string {
-    return `mqttjs_${systemRandom.uint32().toString(16).padStart(8, '0')}`;
+    return `mqttjs_${plainIntegers.uint32().toString(16).padStart(8, '0')}`;
   }
 
   /** The keep alive in use, in seconds. */

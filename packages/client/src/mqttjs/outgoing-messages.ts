@@ -6,7 +6,7 @@
 import { soon } from '../call.ts';
 import type { PublishResult } from '../call-options.ts';
 import { type ErrorCode, MqttError } from '../errors.ts';
-import { withResolvers } from '../portable.ts';
+import { abortWith, withResolvers } from '../portable.ts';
 import type { AwaitedCalls } from './awaited-calls.ts';
 import { called, type IStore, type StoredPacket } from './store.ts';
 
@@ -107,7 +107,8 @@ export class OutgoingMessages {
 
   /** Rejects the `publish` of message `id`, if it is still pending. */
   remove(id: number): void {
-    this.#controllers.get(id)?.abort(new Error('Message removed'));
+    const controller = this.#controllers.get(id);
+    if (controller) abortWith(controller, new Error('Message removed'));
   }
 
   /** Resolves when the store is up to date. The client must already be closed. */

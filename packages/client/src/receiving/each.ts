@@ -161,7 +161,7 @@ function answer(message: Message, verdict: string | undefined): boolean {
 }
 
 function inOrder(entries: readonly [order: number, message: Message][]): Message[] {
-  return entries.toSorted((a, b) => a[0] - b[0]).map(entry => entry[1]);
+  return [...entries].sort((a, b) => a[0] - b[0]).map(entry => entry[1]);
 }
 
 /** A running loop or call of `each`. */

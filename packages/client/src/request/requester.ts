@@ -4,8 +4,10 @@
  * unacknowledged messages, as a handler does. From then on they come at QoS 0, because a QoS 1
  * response would wait behind the handler's own backlog.
  */
+
 import { checkInteger, noMatchingSubscribers } from '@godwit/protocol/client';
-import { type Clock, type Random, systemClock, systemRandom } from '@godwit/runtime';
+import { type Clock, type Random, systemClock } from '@godwit/runtime';
+import { plainIntegers } from '@godwit/runtime/internal';
 import { call, type Settle } from '../call.ts';
 import type { CallOptions, PublishInit } from '../call-options.ts';
 import { milliseconds } from '../check.ts';
@@ -14,6 +16,7 @@ import { MqttError } from '../errors.ts';
 import * as limits from '../limits.ts';
 import type { Message } from '../message/message.ts';
 import type { Subscription } from '../message/subscription.ts';
+import { abortWith, throwIfAborted } from '../portable.ts';
 import { needsVersion5 } from '../publish-packet.ts';
 import { Inbox } from '../receiving/inbox.ts';
 import { warnOfUnknownNames } from '../unknown-names.ts';
@@ -92,7 +95,6 @@ export class Requester implements AsyncDisposable {
     ]);
     const { responseTopic, outstandingMax = limits.requestsOutstandingMax } = options;
     const { timeoutMs = limits.requestTimeoutMs, clock = client.clock ?? systemClock } = options;
-    const { random = systemRandom } = options;
     checkInteger('outstandingMax', outstandingMax, 1, Number.MAX_SAFE_INTEGER);
     milliseconds('timeoutMs', timeoutMs);
     this.late = 0;
@@ -101,7 +103,10 @@ export class Requester implements AsyncDisposable {
     this.#responseTopic = responseTopic;
     this.#outstandingMax = outstandingMax;
     this.#timeoutMs = timeoutMs;
-    this.#token = Array.from(random.bytes(16), byte => byte.toString(16).padStart(2, '0')).join('');
+    // The token tells requesters apart. It is no secret, because each request carries it.
+    const bytes =
+      options.random?.bytes(16) ?? Uint8Array.from({ length: 16 }, plainIntegers.uint32);
+    this.#token = Array.from(bytes, byte => byte.toString(16).padStart(2, '0')).join('');
     this.#outstanding = new Map();
     this.#count = 0;
     this.#replies = undefined;
@@ -125,7 +130,7 @@ export class Requester implements AsyncDisposable {
     options: PublishInit & CallOptions = {},
   ): Promise<Message> {
     const { signal, timeoutMs = this.#timeoutMs, ...init } = options;
-    this.#closing.signal.throwIfAborted();
+    throwIfAborted(this.#closing.signal);
     if (this.#client.protocolVersion < 5) throw needsVersion5('a request');
     if (init.responseTopic !== undefined || init.correlationData !== undefined) {
       throw new TypeError(
@@ -165,7 +170,7 @@ export class Requester implements AsyncDisposable {
     error.message = 'the requester was closed';
     const replies = this.#replies;
     for (const { reject } of this.#outstanding.values()) reject(error);
-    this.#closing.abort(error);
+    abortWith(this.#closing, error);
     if (this.#client.state !== 'connected') return;
     await replies?.subscribed.then(one => one[Symbol.asyncDispose]()).catch(() => {});
   }
@@ -182,7 +187,7 @@ export class Requester implements AsyncDisposable {
     calledAt: number,
   ): Promise<void> {
     await this.#client.ready({ signal: options.signal });
-    this.#closing.signal.throwIfAborted();
+    throwIfAborted(this.#closing.signal);
     const replies = this.#subscribed();
     await replies.subscribed;
     const { expiryMs } = options;

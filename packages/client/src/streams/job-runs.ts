@@ -6,7 +6,7 @@ import type { Awaitable } from '../call-options.ts';
 import type { Session } from '../engine/session.ts';
 import { MqttError } from '../errors.ts';
 import type { Message } from '../message/message.ts';
-import { withResolvers } from '../portable.ts';
+import { abortWith, throwIfAborted, withResolvers } from '../portable.ts';
 import { valuesOf } from '../receiving/feed-routes.ts';
 
 interface Run {
@@ -50,7 +50,7 @@ export class JobRuns {
     const { promise, resolve, reject } = withResolvers<void>();
     const timeOut = (): void => {
       const error = new MqttError('timeout', `${seconds * 1000}`);
-      controller.abort(error);
+      abortWith(controller, error);
       reject(error);
     };
     const timer =
@@ -67,9 +67,9 @@ export class JobRuns {
       if (earlier.awaitedBy?.aborted === false)
         throw new Error('an earlier attempt is still running in this worker');
       earlier.awaitedBy = controller.signal;
-      earlier.controller.abort(new MqttError('aborted', 'the broker has sent the job again'));
+      abortWith(earlier.controller, new MqttError('aborted', 'the broker has sent the job again'));
       if (await earlier.ended.promise) return;
-      controller.signal.throwIfAborted();
+      throwIfAborted(controller.signal);
       if (this.#session?.ended) throw this.#session.ended;
     }
     const done = this.#unconfirmed.get(id);
@@ -109,7 +109,8 @@ export class JobRuns {
   }
 
   #abortAll(): void {
-    for (const { controller } of this.#running) controller.abort(new MqttError('connection-lost'));
+    for (const { controller } of this.#running)
+      abortWith(controller, new MqttError('connection-lost'));
   }
 }
 

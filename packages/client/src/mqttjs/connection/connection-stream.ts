@@ -1,8 +1,10 @@
 /**
  * `client.stream`: reports a connection's errors and can cut it. It gives no access to the bytes.
  */
+
 import { MqttError } from '../../errors.ts';
 import type { ClientStream, Transport } from '../../network/transport.ts';
+import { abortWith } from '../../portable.ts';
 import { Emitter } from '../emitter.ts';
 
 /** One attempt and the connection that results. Emits 'error', then 'close'. */
@@ -17,7 +19,7 @@ export class ConnectionStream extends Emitter {
   async open(transport: Transport, url: URL, signal: AbortSignal): Promise<ClientStream> {
     this.url = url.href;
     // React Native has no AbortSignal.any().
-    const abort = (): void => this.#cut.abort(signal.reason);
+    const abort = (): void => abortWith(this.#cut, signal.reason);
     if (signal.aborted) abort();
     else signal.addEventListener('abort', abort, { once: true });
     this.#stream = await transport(url, { signal: this.#cut.signal });
@@ -28,7 +30,7 @@ export class ConnectionStream extends Emitter {
   destroy(error?: Error): this {
     if (error && !this.closed) this.emit('error', error);
     if (this.#stream) this.#stream.destroy();
-    else this.#cut.abort(new MqttError('connection-lost'));
+    else abortWith(this.#cut, new MqttError('connection-lost'));
     return this;
   }
 

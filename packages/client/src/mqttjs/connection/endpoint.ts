@@ -1,5 +1,7 @@
 /** Picks the URL and the transport for each connection attempt of an `MqttClient`. */
+
 import type { Transport } from '../../network/transport.ts';
+import { newUrl } from '../../portable.ts';
 import { warnOfNodeOptions } from '../node-options.ts';
 import { type ConnectOptions, givenOptions } from '../options/options.ts';
 import { platform } from '../platform.ts';
@@ -47,7 +49,7 @@ export class Endpoint<Host extends { readonly options: EndpointOptions<Host> }> 
     this.url = referral ?? urls[this.#attempts++ % urls.length];
     if (servers) Object.assign(this.#host.options, addressOptions(this.url));
     if (transformWsUrl && isWebSocket(this.url)) {
-      this.url = new URL(transformWsUrl(this.url.href, this.#host.options, this.#host));
+      this.url = newUrl(transformWsUrl(this.url.href, this.#host.options, this.#host));
     }
   }
 

@@ -2,7 +2,7 @@
 
 import { urlCredentials } from '@godwit/runtime';
 import { writtenPort } from '@godwit/runtime/internal';
-import { parseUrl } from '../../portable.ts';
+import { newUrl, parseUrl } from '../../portable.ts';
 import { type ConnectOptions, givenOptions, type MqttProtocol } from '../options/options.ts';
 import { platform } from '../platform.ts';
 
@@ -54,7 +54,7 @@ export function serverUrls(options: ConnectOptions): URL[] {
     if (platform.hasOnlyWebSocket) scheme = scheme.replace('mqtt', 'ws');
     const name = host.includes(':') && !host.startsWith('[') ? `[${host}]` : host;
     const origin = `${scheme}://${name}${at ? `:${at}` : ''}`;
-    return new URL(scheme.startsWith('ws') ? origin + path.replace(/^\/?/, '/') : origin);
+    return newUrl(scheme.startsWith('ws') ? origin + path.replace(/^\/?/, '/') : origin);
   };
   if (!servers?.length) return [urlOf(protocol, hostname, port)];
   return servers.map(server => urlOf(server.protocol ?? defaultProtocol, server.host, server.port));
@@ -94,7 +94,7 @@ function urlOptions(text: string, { protocol }: ConnectOptions): ConnectOptions 
     host: url.hostname || undefined,
     port: writtenPort(full) || undefined,
     path: url.pathname + url.search || undefined,
-    query: Object.fromEntries(url.searchParams),
+    query: Object.fromEntries(new URLSearchParams(url.search)),
   };
 }
 
