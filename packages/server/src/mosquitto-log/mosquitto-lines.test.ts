@@ -18,7 +18,7 @@ const refused = { kind: 'refused', client, reason: 'bad_credentials' } as const;
 function bench(types: string[], hasConnections = true) {
   const [written, clock] = [[] as string[], new VirtualClock()];
   const lines = new MosquittoLines(more => written.push(...more), clock);
-  lines.settings = { file: '', types, hasConnections, timeFormat: null };
+  lines.settings = { file: '', streams: [], types, hasConnections, timeFormat: null };
   return { lines, written, clock };
 }
 
