@@ -113,6 +113,12 @@ export interface Client extends AsyncDisposable {
    */
   ready(options?: CallOptions): Promise<void>;
   /**
+   * Connects now instead of waiting out the back-off, and starts the back-off anew. Call it when an
+   * app returns to the foreground, or the network has changed. A connection with keep alive is pinged,
+   * and is replaced only if it stays silent for 3 s. A closed client stays closed.
+   */
+  reconnect(): void;
+  /**
    * Sends a message, or queues it while offline. Do not change the payload until the promise
    * settles. For QoS 0 it resolves when the transport has the message, for QoS 1 and 2 when the
    * server has acknowledged it, across reconnects. The option `until` makes it resolve earlier.

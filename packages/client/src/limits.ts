@@ -81,6 +81,8 @@ export const webSocketBufferedBytesMax = 262_144;
 export const webSocketPollMs = 20;
 /** Longest wait for the answer to a PINGREQ. */
 export const pingAnswerMsMax = 30_000;
+/** How long `reconnect()` waits for a sign of life from an open connection. */
+export const probeMs = 3_000;
 /** The highest packet identifier; also the upper bound on open exchanges. */
 export const packetIdMax = 65_535;
 /** The Session Expiry Interval of a session that never expires. */

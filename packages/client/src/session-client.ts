@@ -281,6 +281,10 @@ export class SessionClient implements Client {
     }
   }
 
+  reconnect(): void {
+    this.#dialer.reconnect();
+  }
+
   [Symbol.asyncDispose](): Promise<void> {
     return this.close();
   }

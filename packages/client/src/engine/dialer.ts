@@ -86,6 +86,16 @@ export class Dialer implements ConnectionHandlers {
     else if (!this.isStopped) this.dial();
   }
 
+  /** Like {@link wake}, but also replaces an attempt that has not reached its server, and waits less. */
+  reconnect(): void {
+    this.#backoff = undefined;
+    if (this.#connection) this.#connection.keepAlive?.wake(limits.probeMs);
+    else if (this.#abort && this.state !== 'closed' && !this.isStopped) {
+      this.#abort.abort();
+      this.#redial();
+    }
+  }
+
   /** Whether no attempt follows until `dial` is called. The session's state stays. */
   get isStopped(): boolean {
     return this.state === 'waiting' && !this.#timer;

@@ -15,8 +15,11 @@ import type { Session } from './session.ts';
 export interface KeepAlive {
   /** Records that the server has sent something. */
   received(): void;
-  /** Pings now, because the timer may have missed a suspension of the machine. */
-  wake(): void;
+  /**
+   * Pings now, because the timer may have missed a suspension of the machine.
+   * @param answerMsMax upper bound on the wait for the answer, unless an upload is ahead of the ping
+   */
+  wake(answerMsMax?: number): void;
   cancel(): void;
 }
 
@@ -27,13 +30,15 @@ export function keepAlive(session: Session, intervalMs: number, connection: Link
   let receivedAt = clock.monotonicMs();
   /** When the unanswered PINGREQ was sent; undefined if no answer is due. */
   let pingedAt: number | undefined;
+  /** The time by which `wake` wants an answer. */
+  let dueAt = Infinity;
   const received = (): void => {
+    dueAt = Infinity;
     receivedAt = clock.monotonicMs();
     pingedAt = undefined;
   };
   const ping = (): void => {
     if (pingedAt !== undefined || !timer) return;
-    timer.cancel();
     connection.send({ type: packetType.pingreq });
     pingedAt = clock.monotonicMs();
     watch();
@@ -47,11 +52,12 @@ export function keepAlive(session: Session, intervalMs: number, connection: Link
         ? Math.min(outbox.writtenAt, receivedAt) + intervalMs
         : Math.max(pingedAt, outbox.uploadedAt) +
           Math.max(answerMs, session.settings.pingWaitMs?.() ?? 0);
-    return Math.ceil(deadline - clock.monotonicMs());
+    return Math.ceil(Math.min(deadline, isAfterUpload() ? Infinity : dueAt) - clock.monotonicMs());
   };
   /** Waits for the deadline, then pings or times out. */
   const watch = (): void => {
     if (!timer) return;
+    timer.cancel();
     const waitMs = leftMs();
     // An answer may come early in a long wait, and the next ping is then due after one interval.
     if (waitMs > 0) timer = clock.after(Math.min(waitMs, intervalMs), watch);
@@ -76,7 +82,11 @@ export function keepAlive(session: Session, intervalMs: number, connection: Link
   let timer: Timer | undefined = clock.after(1, watch);
   return {
     received,
-    wake: ping,
+    wake(answerMsMax = Infinity) {
+      dueAt = Math.min(dueAt, clock.monotonicMs() + answerMsMax);
+      ping();
+      watch();
+    },
     cancel() {
       timer?.cancel();
       timer = undefined;
