@@ -238,3 +238,53 @@ for (let seed = 1; seed <= 6; seed += 1) {
     }
   });
 }
+
+for (const [cameras, kib, count, forcesSaves] of [
+  [1, 300, 100, false],
+  [2, 400, 100, false],
+  [1, 20, 1000, false],
+  [4, 300, 20, true],
+] as const) {
+  test(`${cameras} cameras that replace pictures of ${kib} KiB force ${forcesSaves ? '' : 'no '}saves`, async () => {
+    const house = await new House().start();
+    await house.clock.advance(2 * autosaveMs);
+    await house.publish('room', 7);
+    const written = (): number => house.engine.stats.bytesWritten;
+    const before = written();
+    for (let n = 0; n < count; n += 1) {
+      const picture = `${n}`.padEnd(kib * 1024);
+      house.broker.publish(`camera/${n % cameras}`, picture, { qos: 1, retain: true });
+      await house.clock.advance(10);
+    }
+    equal(written() > before, forcesSaves);
+    await house.clock.advance(2 * autosaveMs);
+    await house.restart('powerCut');
+    const last = await house.retained(`camera/${(count - 1) % cameras}`);
+    deepEqual([await house.retained('room'), last], [7, count - 1]);
+  });
+}
+
+test('a save leaves out the replaced pictures between the messages that a session waits for', async () => {
+  const house = await new House().start();
+  await leave(await house.subscriber('away', 'door'));
+  for (let n = 0; n < 10; n += 1) {
+    house.broker.publish('camera', `${n}`.padEnd(300 * 1024), { qos: 1, retain: true });
+    await house.publish('door', n);
+  }
+  await house.clock.advance(autosaveMs + 1000);
+  await house.restart('powerCut');
+  deepEqual(await house.queuedFor('away'), [0, 1, 2, 3, 4, 5, 6, 7, 8, 9]);
+  equal(await house.retained('camera'), 9);
+});
+
+test('a flood of small replaced values is still saved, so that its memory stays bounded', async () => {
+  const house = await new House().start();
+  await house.clock.advance(2 * autosaveMs);
+  const { syncs } = house.engine.stats;
+  for (let n = 0; n < 20_000; n += 1) {
+    house.broker.publish('meter', `${n}`.padEnd(120), { retain: true });
+    if (n % 100 === 0) await house.clock.settle();
+  }
+  ok(house.engine.stats.syncs > syncs);
+  ok(house.engine.stats.entries < 10_000);
+});

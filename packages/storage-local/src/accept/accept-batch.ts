@@ -11,6 +11,8 @@ export class AcceptBatch {
   bodyAddress = 0;
   /** Set if the batch is a part of a larger one. Only the last part takes marks and is synced. */
   part: 'early' | 'last' | null = null;
+  /** Some released entries have lost their bytes, so the batch must not be written as it is. */
+  hasHoles = false;
   /** Bytes of the record body that hold entries. */
   #entryBytes = 0;
 

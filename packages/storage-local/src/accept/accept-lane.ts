@@ -12,7 +12,7 @@ import { RECORD_HEADER_BYTES } from '../log/log-format.ts';
 import { BATCH_BYTES_MAX, LogWriter } from '../log/log-writer.ts';
 import { AcceptBatch } from './accept-batch.ts';
 import type { AcceptStore } from './accept-store.ts';
-import { heldRuns } from './held-runs.ts';
+import { heldRuns, shrunk } from './held-runs.ts';
 import { SettleQueue } from './settle-queue.ts';
 
 /** Upper bound on the batches that wait for a delayed sync. They stay in memory until then. */
@@ -124,13 +124,18 @@ export class AcceptLane implements Lane {
     canBuffer: boolean,
     canPace: boolean,
   ): number {
+    const autosaves = this.#journal.autosaveMs > 0;
+    if (autosaves && this.#last?.full) this.#shrinkLast();
     let batch = this.#last;
+    // With autosave, a new entry is not counted at once, because it may replace one that is still held.
+    const uncounted = autosaves && !batch?.full && end - start < BATCH_BYTES_MAX ? end - start : 0;
     if (batch === null || batch.full) batch = this.#newBatch(position);
     const at = batch.add(bytes, start, end);
     this.#added = position;
     this.#delayedBytes += end - start;
     const isSmall =
-      this.#delayedBytes < BATCH_BYTES_MAX && this.#unsynced.length < UNSYNCED_BATCHES_MAX;
+      this.#delayedBytes - uncounted < BATCH_BYTES_MAX &&
+      this.#unsynced.length < UNSYNCED_BATCHES_MAX;
     const mayDelay = canWait && isSmall && !this.#journal.syncsEachEntry;
     if (!(mayDelay && this.#journal.delay(this))) this.#urgent = position;
     if (canBuffer && this.#urgent !== position) this.touched();
@@ -335,6 +340,15 @@ export class AcceptLane implements Lane {
     if (batch === this.#last) this.#last = null;
     this.#batches = heldRuns(batch, this.#store.index).concat(this.#batches.slice(1));
     this.#due = Math.max(this.#due, batch.last);
+  }
+
+  /** Frees the newest batch of its released entries, which then no longer count towards a save. */
+  #shrinkLast(): void {
+    const full = this.#last!;
+    this.#last = shrunk(full, this.#store.index);
+    this.#batches[this.#batches.length - 1] = this.#last;
+    const freedBytes = full.writer.bodyBytes - this.#last.writer.bodyBytes;
+    this.#delayedBytes = Math.max(0, this.#delayedBytes - freedBytes);
   }
 
   /** Somebody waits for an entry that is written, but not synced. */

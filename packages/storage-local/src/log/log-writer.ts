@@ -14,6 +14,15 @@ const LEFT_BYTES_MIN = 64 * 1024;
 /** A batch closes at this size, so that most batches fit in one buffer. */
 export const BATCH_BYTES_MAX: number = BLOCK_BYTES - LEFT_BYTES_MIN;
 
+/**
+ * With autosave, a full batch sheds its replaced data and goes on, if it then has at most this size and
+ * has had at most this many items. Each item keeps some memory of its caller until the write.
+ */
+export const SHRUNK_BATCH_MAX: { readonly bytes: number; readonly items: number } = {
+  bytes: BATCH_BYTES_MAX - LEFT_BYTES_MIN,
+  items: 10_000,
+};
+
 export class LogWriter {
   /** The item count for the record header. */
   count = 0;

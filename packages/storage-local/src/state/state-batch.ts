@@ -4,7 +4,7 @@
  */
 
 import type { EngineError } from '@godwit/storage';
-import { BATCH_BYTES_MAX, LogWriter } from '../log/log-writer.ts';
+import { BATCH_BYTES_MAX, LogWriter, SHRUNK_BATCH_MAX } from '../log/log-writer.ts';
 import type { HeldValues } from './held-values.ts';
 import { writePut, writeRemove } from './state-items.ts';
 import { Code } from './state-store.ts';
@@ -27,12 +27,19 @@ interface Change {
 export class StateBatch {
   readonly writer: LogWriter = new LogWriter();
   #changes: Change[] = [];
+  /** The number of puts that {@link shrink} has dropped. */
+  #dropped = 0;
+  /** The batch stays full, because {@link shrink} has left too little room. */
+  #isClosed = false;
   #added: PromiseWithResolvers<void> | null = null;
   #removed: PromiseWithResolvers<void> | null = null;
 
   /** Whether the next change of this table needs a new batch. */
   isFullFor({ code }: HeldValues): boolean {
-    return this.writer.bodyBytes >= (code === Code.users ? USERS_BYTES_MAX : BATCH_BYTES_MAX);
+    return (
+      this.#isClosed ||
+      this.writer.bodyBytes >= (code === Code.users ? USERS_BYTES_MAX : BATCH_BYTES_MAX)
+    );
   }
 
   /** Whether the batch contains a put, as opposed to only removals. */
@@ -87,6 +94,15 @@ export class StateBatch {
       void (value === null ? this.remove(held, key) : this.put(held, key, value));
   }
 
+  /** Makes room in a full batch by dropping its replaced puts. */
+  shrink(): void {
+    const count = this.#changes.length;
+    if (this.#isClosed || this.#dropped + count > SHRUNK_BATCH_MAX.items) return;
+    this.dropReplaced();
+    this.#dropped += count - this.#changes.length;
+    this.#isClosed = this.writer.bodyBytes > SHRUNK_BATCH_MAX.bytes;
+  }
+
   #giveUpPuts(): void {
     for (const { held, key, at, length } of this.#changes) if (at >= 0) held.giveUp(key, length);
   }
@@ -114,6 +130,8 @@ export class StateBatch {
   clear(): void {
     this.writer.clear();
     this.#changes.length = 0;
+    this.#dropped = 0;
+    this.#isClosed = false;
     this.#added = null;
     this.#removed = null;
   }

@@ -75,6 +75,7 @@ export class StateLane implements Lane {
       return Promise.reject(held.quota.refusal());
     }
     let batch = this.#last;
+    if (this.#journal.autosaveMs > 0 && this.#isDelayed && batch?.isFullFor(held)) batch.shrink();
     const mayDelay = this.empty || (this.#isDelayed && !batch?.isFullFor(held));
     if (batch === null || batch.isFullFor(held)) batch = this.#newBatch();
     if (canJoin && mayDelay && this.#journal.flushSoon()) this.#isDelayed = true;
