@@ -1,6 +1,6 @@
 /** Flows on a simulated disk and virtual time, with a remote that a test can break. */
 import assert from 'node:assert/strict';
-import { Broker, type MessageInit } from '@godwit/broker';
+import { Broker, type BrokerOptions, type MessageInit } from '@godwit/broker';
 import type { Clock } from '@godwit/runtime';
 import { DataDirectory, LocalEngine } from '@godwit/storage-local';
 import { SimulatedDisk } from '@godwit/storage-local/simulated-disk';
@@ -41,6 +41,8 @@ class FakeRemote implements RemoteKind {
   position: Position | null = null;
   /** With `losesAnswers` a write is stored and then fails. */
   mode: 'up' | 'down' | 'hangs' | 'losesAnswers' = 'up';
+  /** No connection to the target can be opened. */
+  isUnreachable = false;
   refuses: (payload: string) => boolean = () => false;
   /** What `hook`, `web` and `table` answer to a payload; null: it is stored. */
   answer: (payload: string) => Blame | null = () => null;
@@ -65,6 +67,7 @@ class FakeRemote implements RemoteKind {
     { clock },
   ): Promise<Target> => {
     this.connections += 1;
+    if (this.isUnreachable) throw new Error('no route');
     if (place === 'hook') return this.#hook(clock);
     if (place === 'file') return { ...this.#hook(clock), batch: fileBatch };
     if (place === 'web') return this.#web(clock);
@@ -161,6 +164,10 @@ export class FlowWorld {
   readonly remote: FakeRemote = new FakeRemote();
   readonly log: string[] = [];
   dataId = 'original';
+  /** The remote's URL only has to be valid: the fake remote stands in for its kind. */
+  url = 'file:///unused';
+  autosaveMs = 0;
+  ackRules: BrokerOptions['ackRules'] = [];
   isCurrent = true;
   /** The next runs, this many, break down as if their thread had died. */
   breakdowns = 0;
@@ -199,14 +206,31 @@ export class FlowWorld {
       after: (delayMs, call) => this.clock.after(delayMs, guarded(call)),
       defer: call => this.clock.defer(guarded(call)),
     };
-    const { random, dataId } = this;
+    const { random, dataId, autosaveMs, ackRules } = this;
     this.disk.powerCut();
     const data = await this.run(DataDirectory.open(this.disk));
-    const engine = new LocalEngine({ clock, random, data, limits: { segmentBytes: 262_144 } });
+    const limits = { segmentBytes: 262_144 };
+    const engine = new LocalEngine({
+      clock,
+      random,
+      data,
+      limits,
+      autosaveMs,
+      syncIntervalMs: 5000,
+    });
     Object.assign(engine, { isCurrent: () => this.isCurrent });
     this.engine = engine;
     const readers = readersOf({ flows: this.#list });
-    this.broker = new Broker({ engine, clock, random, readers, memoryBytes: () => 0 });
+    const ack = autosaveMs > 0 ? 'memory' : 'disk';
+    this.broker = new Broker({
+      engine,
+      clock,
+      random,
+      readers,
+      ack,
+      ackRules,
+      memoryBytes: () => 0,
+    });
     await this.run(this.broker.start());
     const runner = localRunner(clock, () => this.remote);
     this.flows = await this.run(
@@ -226,8 +250,7 @@ export class FlowWorld {
 
   async reload(...flows: Partial<FlowSettings>[]): Promise<void> {
     this.#list = flows.map(flow => ({ name: 'f', from: 'a/#', to: 'r:rows', ...flow }));
-    // The URL only has to be valid: the fake remote stands in for its kind.
-    const remotes = { r: { url: 'file:///unused', password: 's3cret' } };
+    const remotes = { r: { url: this.url, password: 's3cret' } };
     await this.run(this.flows.apply({ remotes, flows: this.#list }));
     await this.clock.settle();
   }

@@ -1,4 +1,4 @@
-import { deepEqual } from 'node:assert/strict';
+import { deepEqual, equal } from 'node:assert/strict';
 import { test } from 'node:test';
 import { type MessagePort, Worker } from 'node:worker_threads';
 import { VirtualClock } from '@godwit/testkit';
@@ -44,4 +44,24 @@ test('a thread is saturated after three busy seconds in a row', async t => {
   });
   await Promise.all([...runs, threads.close()]);
   deepEqual([seen, threads.flowsOnSaturatedThread('a')], [[0, 0, 0, 0, 0, 2], 0]);
+});
+
+test('a plain bridge starts no thread, unless the operator has asked for several', async t => {
+  const { mock } = t.mock.method(
+    Worker.prototype,
+    'postMessage',
+    (_: unknown, [channel]: MessagePort[]) => channel.close(),
+  );
+  const job = {
+    flow: { name: 'f', from: 'a', to: 'b' },
+    source: null,
+    target: null,
+    needsNoThread: true,
+  };
+  for (const count of [1, 2]) {
+    const threads = new FlowThreads(new VirtualClock(), count);
+    await threads.run(job as FlowJob, {} as FlowPort, AbortSignal.abort());
+    await threads.close();
+    equal(mock.callCount(), count - 1);
+  }
 });
