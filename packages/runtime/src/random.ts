@@ -21,7 +21,9 @@ export const systemIntegers: Pick<Random, 'uint32'> = {
  */
 export const plainIntegers: Pick<Random, 'uint32'> = {
   uint32: () =>
-    globalThis.crypto?.getRandomValues ? systemIntegers.uint32() : (Math.random() * 2 ** 32) >>> 0,
+    typeof globalThis.crypto?.getRandomValues === 'function'
+      ? systemIntegers.uint32()
+      : (Math.random() * 2 ** 32) >>> 0,
 };
 
 /** The system's cryptographic source. */

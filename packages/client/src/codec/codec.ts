@@ -1,4 +1,5 @@
 /** The codecs that need no other package. Each of the others has its own entry. */
+import { utf8Decoder } from '@godwit/protocol/client';
 
 /** Turns a value into the bytes of a payload, and back. */
 export interface Codec<T = unknown> {
@@ -12,7 +13,7 @@ export interface Codec<T = unknown> {
   decode(bytes: Uint8Array): T;
 }
 
-const utf8 = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
+const utf8 = utf8Decoder({ fatal: true, ignoreBOM: true });
 
 /** JSON. Decoding skips a byte order mark. Ill-formed UTF-8 is an error. */
 export function json<T = unknown>(): Codec<T> {

@@ -1,12 +1,12 @@
 /** A received message and the ways to acknowledge it. */
 // biome-ignore-all lint/suspicious/noTsIgnore: only older compilers find an error
-import { isReasonCodeOf, type PublishPacket, type QoS } from '@godwit/protocol/client';
+import { isReasonCodeOf, type PublishPacket, type QoS, utf8Decoder } from '@godwit/protocol/client';
 import * as packetType from '@godwit/protocol/packet-types';
 import type { PublishInit, UserProperties } from '../call-options.ts';
 import { hasExpired, lifetimes, secondsLeft } from './lifetime.ts';
 import { abandoned, Receipt } from './receipt.ts';
 
-const utf8 = new TextDecoder();
+const utf8 = utf8Decoder();
 
 /**
  * A `Uint8Array` that web APIs such as `Blob` accept, and to whose variables any other can be assigned.

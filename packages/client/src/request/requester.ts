@@ -5,7 +5,7 @@
  * response would wait behind the handler's own backlog.
  */
 
-import { checkInteger, noMatchingSubscribers } from '@godwit/protocol/client';
+import { checkInteger, noMatchingSubscribers, utf8Decoder } from '@godwit/protocol/client';
 import { type Clock, type Random, systemClock } from '@godwit/runtime';
 import { plainIntegers } from '@godwit/runtime/internal';
 import { call, type Settle } from '../call.ts';
@@ -24,7 +24,7 @@ import { fillLevels } from './fill-levels.ts';
 import { isFailure, RequestError } from './request-error.ts';
 
 const utf8 = new TextEncoder();
-const fromUtf8 = new TextDecoder();
+const fromUtf8 = utf8Decoder();
 
 /** The subscription that receives responses. */
 interface Replies {

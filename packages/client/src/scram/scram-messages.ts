@@ -1,4 +1,5 @@
 /** Parses the server's SCRAM messages (RFC 5802, section 7) and escapes user names. */
+import { utf8Decoder } from '@godwit/protocol/client';
 
 /** The server's first message. */
 export interface ServerFirst {
@@ -12,7 +13,7 @@ const serverFirst =
   /^r=(?<nonce>[!-+\--~]+),s=(?<salt>[^,]+),i=(?<iterations>[1-9]\d{0,9})(?:,.*)?$/s;
 const serverFinal = /^(?:v=(?<signature>[^,]+)|e=(?<error>[^,]+))(?:,.*)?$/s;
 
-const utf8 = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
+const utf8 = utf8Decoder({ fatal: true, ignoreBOM: true });
 
 /** @throws Error if the message is malformed or demands an extension (`m=`); none is supported */
 export function parseServerFirst(text: string): ServerFirst {

@@ -2,8 +2,10 @@
  * The contract of {@link StoreTable} as tests, to run for each adapter. They need `node:test` and
  * use only the table's public interface.
  */
+
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
+import { utf8Decoder } from '@godwit/protocol/client';
 import type { StoreTable } from '../store/store-table.ts';
 
 /** An empty table, and the operations that the tests perform around it. */
@@ -153,5 +155,5 @@ async function reopened(subject: TableUnderTest): Promise<[number, string][]> {
   const table = subject.another();
   const entries = await table.open();
   await table.close();
-  return entries.map(([key, value]) => [key, new TextDecoder().decode(value)]);
+  return entries.map(([key, value]) => [key, utf8Decoder().decode(value)]);
 }

@@ -14,6 +14,7 @@ import {
   fixedHeaderEnd,
   type PublishPacket,
   remainingLength,
+  utf8Decoder,
 } from '@godwit/protocol/client';
 import * as packetType from '@godwit/protocol/packet-types';
 import type { Clock } from '@godwit/runtime';
@@ -22,7 +23,7 @@ import { Publication } from '../journal/publication.ts';
 const format = 1;
 const messageHeadBytes = 9;
 
-const utf8 = { encoder: new TextEncoder(), decoder: new TextDecoder('utf-8', { fatal: true }) };
+const utf8 = { encoder: new TextEncoder(), decoder: utf8Decoder({ fatal: true }) };
 
 /** The packet that a message in flight waits for. */
 export const awaiting = { puback: 2, pubrec: 3, pubcomp: 4 } as const;

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { suite, test } from 'node:test';
 import fc from 'fast-check';
-import { decodeUtf8, utf8Length, validateUtf8, writeUtf8 } from './utf8.ts';
+import { decodeUtf8, utf8Decoder, utf8Length, validateUtf8, writeUtf8 } from './utf8.ts';
 
 function isValid(...bytes: number[]): boolean {
   // surrounded by bytes that would complete or break a sequence, were they looked at
@@ -116,4 +116,20 @@ suite('utf8', () => {
     assert.throws(() => utf8Length('x'.repeat(65_536)), RangeError);
     assert.throws(() => utf8Length('é'.repeat(32_768)), RangeError);
   });
+});
+
+test('the stand-in for a missing TextDecoder agrees with the real one', () => {
+  const Real = TextDecoder;
+  Object.assign(globalThis, { TextDecoder: undefined });
+  const [lenient, strict] = [utf8Decoder(), utf8Decoder({ fatal: true, ignoreBOM: true })];
+  Object.assign(globalThis, { TextDecoder: Real });
+  fc.assert(
+    fc.property(fc.string({ unit: 'binary' }), text => {
+      const bytes = Buffer.from(`\ufeff${text}`);
+      assert.deepEqual([lenient.decode(bytes), strict.decode(bytes)], [text, `\ufeff${text}`]);
+    }),
+  );
+  assert.equal(lenient.decode(Uint8Array.of(0x61, 0xff, 0x62)), 'a\ufffdb');
+  assert.throws(() => strict.decode(Uint8Array.of(0xc3)), TypeError);
+  assert.equal(lenient.decode(), '');
 });

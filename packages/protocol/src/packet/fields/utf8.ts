@@ -13,8 +13,32 @@ const shortLength = 32;
 const characterCodes: number[][] = [];
 
 // [MQTT-1.5.4-3] EF BB BF is U+FEFF, never stripped
-const decoder = /* @__PURE__ */ new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
+const decoder = /* @__PURE__ */ utf8Decoder({ fatal: true, ignoreBOM: true });
 const encoder = /* @__PURE__ */ new TextEncoder();
+
+/**
+ * A `TextDecoder` for UTF-8, or a stand-in where there is none, as in React Native 0.86. Unless it is
+ * `fatal`, the stand-in gives one U+FFFD for each byte of an ill-formed sequence.
+ */
+export function utf8Decoder(options: { fatal?: boolean; ignoreBOM?: boolean } = {}): {
+  decode(bytes?: Uint8Array): string;
+} {
+  if (typeof TextDecoder !== 'undefined') return new TextDecoder('utf-8', options);
+  return {
+    decode(bytes = new Uint8Array()) {
+      let text = '';
+      for (let at = 0; at < bytes.length; ) {
+        const length = bytes[at] < 0x80 ? 1 : sequenceLength(bytes, at, bytes.length);
+        if (length === 0 && options.fatal) throw new TypeError('the text is not valid UTF-8');
+        let code = length > 1 ? bytes[at] & (0x7f >> length) : bytes[at];
+        for (let next = 1; next < length; next += 1) code = (code << 6) | (bytes[at + next] & 0x3f);
+        text += String.fromCodePoint(length === 0 ? 0xfffd : code);
+        at += length || 1;
+      }
+      return options.ignoreBOM ? text : text.replace(/^\ufeff/, '');
+    },
+  };
+}
 
 /**
  * Whether `bytes[start..end)` is well-formed UTF-8 without U+0000: no surrogates, no overlong
