@@ -6,6 +6,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { Fixture } from '@godwit/testkit/fixture';
 import { testCertificates } from '@godwit/transport/test-certificates';
+import { buildSync } from 'esbuild';
 import { offered } from '../../tools/distribution/library-package.ts';
 import { readManifest, root } from '../../tools/distribution/workspace.ts';
 import { installArchives } from '../support/archives.ts';
@@ -23,12 +24,23 @@ const harmless = [
   ...['WebSocket', 'zstdCompress', 'zstdDecompress', 'proxyEnv', 'node:sqlite'],
 ];
 
+const nodeLib = ['ES2023', 'ES2024.String'];
+/** The client's entries that an app of React Native can import. */
+const phoneEntries = ['.', './store', './scram', './explain'];
+const mqttjsPage = join(root, 'packages/client/src/mqttjs/page.ts');
+
 const archives = {
-  client: { entries: { client: undefined }, lib: [], standIns: [] },
+  client: { entries: { client: undefined }, lib: nodeLib, standIns: [] },
+  // Of the built-ins after ES2022, the client needs only these, which the Hermes of React Native 0.86 has.
+  'client on a phone': {
+    entries: { client: phoneEntries },
+    lib: ['ES2022'],
+    standIns: ['findLast', 'findLastIndex'],
+  },
   // `use-stand-ins.ts` replaces the built-ins of these libraries, and these names.
   broker: {
     entries: offered,
-    lib: ['ES2024.Promise', 'ESNext.Iterator'],
+    lib: [...nodeLib, 'ES2024.Promise', 'ESNext.Iterator'],
     standIns: ['groupBy', 'argon2', 'duplexPair', 'getCACertificates'],
   },
 };
@@ -42,10 +54,11 @@ function sourcesOf(name: string, paths: readonly string[] | undefined): string[]
 }
 
 for (const [archive, { entries, lib, standIns }] of Object.entries(archives)) {
-  test(`the ${archive} uses no built-in that Node 20.16 lacks`, t => {
+  const runtime = lib.includes('ES2023') ? 'Node 20.16' : 'Hermes';
+  test(`the ${archive} uses no built-in that ${runtime} lacks`, t => {
     const fixture = new Fixture(t);
     const compilerOptions = {
-      lib: ['ES2023', 'ES2024.String', ...lib],
+      lib,
       typeRoots: [join(npmPackages('@types/node@20.16.15'), 'node_modules/@types')],
       noEmit: true,
       composite: false,
@@ -54,6 +67,7 @@ for (const [archive, { entries, lib, standIns }] of Object.entries(archives)) {
     const canary =
       'export const end = (one: import("node:crypto").X509Certificate): Date => one.validToDate;';
     const files = Object.entries(entries).flatMap(([name, paths]) => sourcesOf(name, paths));
+    if (runtime === 'Hermes') files.push(mqttjsPage);
     files.push(fixture.write('canary.mts', canary));
     const config = { extends: join(root, 'tsconfig.base.json'), compilerOptions, files };
     const project = fixture.write('tsconfig.json', JSON.stringify(config));
@@ -67,6 +81,23 @@ for (const [archive, { entries, lib, standIns }] of Object.entries(archives)) {
     deepEqual(found, ['canary.mts validToDate']);
   });
 }
+
+test('only stand-ins use the web APIs that React Native 0.86 lacks', () => {
+  const lacking =
+    /\.throwIfAborted\(|\.abort\(\w|AbortSignal\.\w+\(|URL\.(parse|canParse)|\.searchParams|new (TextDecoder|DOMException)|structuredClone\(|\bcrypto\.getRandomValues/g;
+  const { outputFiles } = buildSync({
+    entryPoints: [...sourcesOf('client', phoneEntries), mqttjsPage],
+    ...{ bundle: true, splitting: true, format: 'esm', outdir: 'unused', write: false },
+    ...{ conditions: ['godwit-source'], minifyWhitespace: true },
+  });
+  // These are in `abortWith` and `utf8Decoder`, and in `systemRandom`, for which SCRAM demands a polyfill.
+  deepEqual(outputFiles!.flatMap(({ text }) => text.match(lacking) ?? []).sort(), [
+    '.abort(r',
+    'crypto.getRandomValues',
+    'crypto.getRandomValues',
+    'new TextDecoder',
+  ]);
+});
 
 test('the archives work with each transport and store', { skip, timeout: 900_000 }, async t => {
   const fixture = new Fixture(t);

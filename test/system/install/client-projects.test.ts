@@ -23,9 +23,6 @@ const tools = npmPackages(
   'next@16.5.3',
   'react@19.3.1',
   'react-dom@19.3.1',
-  'metro@0.88.2',
-  '@react-native/metro-babel-transformer@0.89.1',
-  '@babel/runtime@7.28.4',
 );
 const tool = (name: string, home: string = tools): string => join(home, 'node_modules/.bin', name);
 
@@ -163,20 +160,6 @@ const webpack = `require('webpack')({ mode: 'production', entry: './main.js' }, 
   if (error || stats.hasErrors() || stats.hasWarnings()) throw error ?? stats.toString();
 })`;
 
-/** The settings of React Native's own configuration that decide how a library is bundled. */
-const metroConfig = `module.exports = {
-  watchFolders: [__dirname, ...['metro-runtime', '@babel/runtime'].map(name =>
-    require('path').dirname(require.resolve(name + '/package.json')))],
-  maxWorkers: 1,
-  cacheStores: [],
-  resolver: {
-    useWatchman: false,
-    resolverMainFields: ['react-native', 'browser', 'main'],
-    unstable_conditionNames: ['react-native'],
-  },
-  transformer: { babelTransformerPath: require.resolve('@react-native/metro-babel-transformer') },
-}`;
-
 suite('bundled for a page', { concurrency: 2 }, () => {
   test('Next.js, in a server and a client component', async () => {
     const shell = await project();
@@ -205,16 +188,6 @@ suite('bundled for a page', { concurrency: 2 }, () => {
     ['Vite', tool('vite', root), 'build'],
     ['esbuild', tool('esbuild', root), 'main.js', '--bundle', '--outdir=dist'],
     ['webpack', 'node', '--eval', webpack],
-    [
-      'Metro, the bundler of React Native',
-      tool('metro'),
-      'build',
-      'main.js',
-      '-p',
-      'android',
-      '-O',
-      'dist/main.js',
-    ],
   ]) {
     test(name, async () => {
       const shell = await project();
@@ -222,7 +195,6 @@ suite('bundled for a page', { concurrency: 2 }, () => {
       shell.write('index.html', html);
       shell.write('dist/index.html', html);
       shell.write('main.js', imports + exchange(wsUrl) + print);
-      shell.write('metro.config.js', metroConfig);
       await shell.run(command, ...args);
       equal(await loggedByPage(join(shell.folder, 'dist')), 'hello');
     });
