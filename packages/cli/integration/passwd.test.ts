@@ -1,6 +1,7 @@
 /** `godwit passwd` as scripts use it. */
 import { deepEqual, equal, match, ok } from 'node:assert/strict';
-import { readFile, stat, writeFile } from 'node:fs/promises';
+import { execFileSync } from 'node:child_process';
+import { constants, open, readFile, stat, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { after, suite, test } from 'node:test';
 import { Fixture } from '@godwit/testkit/fixture';
@@ -29,6 +30,19 @@ suite('godwit passwd', { timeout: 900_000 }, () => {
     equal(second.split('\n')[1], first.split('\n')[1]);
     deepEqual(await passwd('', '-D', users, 'ada'), [0, '']);
     match(await readFile(users, 'utf8'), /^# mine\nbob:\S+\n$/);
+  });
+
+  test('passwd writes to a named pipe, and does not replace it', {
+    skip: process.platform === 'win32',
+  }, async () => {
+    const pipe = join(folder, 'pipe');
+    execFileSync('mkfifo', [pipe]);
+    const reader = await open(pipe, constants.O_RDONLY | constants.O_NONBLOCK);
+    deepEqual(await passwd('engine\n', '-c', pipe, 'ada'), [0, '']);
+    const text = await reader.readFile('utf8');
+    await reader.close();
+    match(text, /^ada:\$argon2id/);
+    ok((await stat(pipe)).isFIFO());
   });
 
   test('passwd prints the entry if the file is -', async () => {

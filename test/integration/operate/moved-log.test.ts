@@ -108,6 +108,36 @@ suite('the log file of a mosquitto.conf', { skip: skipWhereMissing(missing) }, (
     });
   }
 
+  for (const [stream, homes] of [
+    ['stdout', '1'],
+    ['stderr', '2'],
+  ] as const) {
+    test(`log_dest ${stream} shows logins there, and SIGRTMIN does no harm, homes: ${homes}`, async t => {
+      const [site, port] = [new MovedBroker(t), await freePort()];
+      site.configure(`listener ${port} 127.0.0.1`, 'allow_anonymous true', `log_dest ${stream}`);
+      const broker = await site.start('godwit', { GODWIT__THREADS__HOMES: homes });
+      for (const signal of [34, 35]) process.kill(broker.process.pid!, signal);
+      await site.device(port, { clientId: 'plug' });
+      const login = /^\d+: New client connected from 127\.0\.0\.1:\d+ as plug /m;
+      await until(() => login.test(broker.output));
+      await broker.stop('SIGTERM');
+      const outcome = await broker.outcome;
+      match(outcome[stream], login);
+      doesNotMatch(outcome[stream === 'stdout' ? 'stderr' : 'stdout'], login);
+      deepEqual([outcome.code, outcome[stream].match(/ stopping/g)], [0, [' stopping']]);
+    });
+  }
+
+  test('the broker serves on when nobody reads its standard output any more', async t => {
+    const [site, port] = [new MovedBroker(t), await freePort()];
+    site.configure(`listener ${port} 127.0.0.1`, 'allow_anonymous true', 'log_dest stdout');
+    const broker = await site.start('godwit');
+    broker.process.stdout!.destroy();
+    await site.device(port);
+    await broker.says(/stdout cannot be written/);
+    await site.device(port);
+  });
+
   test('a file that cannot be written stops nothing, and is an alarm until it can', async t => {
     const [site, port] = [new MovedBroker(t), await freePort()];
     const start = [`listener ${port} 127.0.0.1`, 'allow_anonymous true'];
