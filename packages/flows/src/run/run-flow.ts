@@ -227,7 +227,7 @@ function runSource(run: Run, kind: RemoteKind): Promise<void> {
   });
 }
 
-/** Resolves when all records are durable in the flow's queue. */
+/** Resolves when all records are in the flow's queue, and as durable as the flow promises. */
 async function enqueue(
   records: readonly SourceRecord[],
   { port, clock }: Run,

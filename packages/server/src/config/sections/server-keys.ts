@@ -350,6 +350,6 @@ export const threadsKeys: Keys<ThreadsConfig> = {
   },
   flows: {
     type: integer(1, 64),
-    help: 'Threads over which the flows are spread, also in a cluster. Each flow uses one. Default: 1.',
+    help: 'Threads over which the flows are spread, also in a cluster. Each flow uses one; with 1, a plain bridge uses none. Default: 1.',
   },
 };
