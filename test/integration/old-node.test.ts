@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { Fixture } from '@godwit/testkit/fixture';
 import { testCertificates } from '@godwit/transport/test-certificates';
-import { buildSync } from 'esbuild';
+import { build, stop } from 'esbuild';
 import { offered } from '../../tools/distribution/library-package.ts';
 import { readManifest, root } from '../../tools/distribution/workspace.ts';
 import { installArchives } from '../support/archives.ts';
@@ -82,10 +82,11 @@ for (const [archive, { entries, lib, standIns }] of Object.entries(archives)) {
   });
 }
 
-test('only stand-ins use the web APIs that React Native 0.86 lacks', () => {
+test('only stand-ins use the web APIs that React Native 0.86 lacks', async t => {
+  t.after(stop);
   const lacking =
     /\.throwIfAborted\(|\.abort\(\w|AbortSignal\.\w+\(|URL\.(parse|canParse)|\.searchParams|new (TextDecoder|DOMException)|structuredClone\(|\bcrypto\.getRandomValues/g;
-  const { outputFiles } = buildSync({
+  const { outputFiles } = await build({
     entryPoints: [...sourcesOf('client', phoneEntries), mqttjsPage],
     ...{ bundle: true, splitting: true, format: 'esm', outdir: 'unused', write: false },
     ...{ conditions: ['godwit-source'], minifyWhitespace: true },

@@ -146,3 +146,30 @@ test('the key retain decides whether a message is a state', () => {
   equal(keepingOf(flow, { qos: 1, retain: true }, 'up'), 'sync');
   equal(keepingOf(flow, { qos: 0, retain: false }, 'starting'), 'memory');
 });
+
+test('a flood comes in without the disk, and leaves clients a turn after each 100 messages', async () => {
+  const world = await start(inbound);
+  const { bytesWritten } = world.engine.stats;
+  const record = {
+    topic: 'in/b',
+    payload: Buffer.alloc(500),
+    qos: 0,
+    retain: false,
+    properties: {},
+  } as const;
+  world.remote.batchSize = 1000;
+  world.remote.outbox.push(...Array(10_000).fill(record));
+  let [seen, most] = [1, 0];
+  world.remote.onRead = () => {
+    const turn = (): void => {
+      const { done } = world.status.counts;
+      [seen, most] = [done, Math.max(most, done - seen)];
+      if (done < 10_001) world.clock.defer(turn);
+    };
+    world.remote.onRead = undefined;
+    turn();
+  };
+  await world.clock.advance(1000);
+  deepEqual([world.status.counts.done, world.engine.stats.bytesWritten], [10_001, bytesWritten]);
+  ok(most <= 200, `${most} messages in one turn`);
+});

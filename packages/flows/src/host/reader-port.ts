@@ -53,6 +53,8 @@ const latestBytesMax = 65_536;
 /** Upper bounds on one read for a large batch, so that clients get their turn in between. */
 const stepMessagesMax = 5000;
 const stepBytesMax = 1024 * 1024;
+/** The messages that a bridge brings in before clients get their turn, if it shares their thread. */
+const turnMessagesMax = 100;
 /** The memory of a record beside its bytes, and the copies of a batch while it is encoded. */
 const [recordBytes, batchCopies] = [2000, 8];
 
@@ -76,13 +78,17 @@ export class ReaderPort implements FlowPort {
   #reads = new AbortController();
   readonly #refill: RetainedRefill;
   readonly #isBridge: boolean;
+  /** The flow is a bridge's way in, and may run on the broker's thread. */
+  readonly #takesTurns: boolean;
   #target: TargetState = 'starting';
   #warnedAt = -1;
   #keepsPositions = false;
   #connection = 0;
 
-  constructor(parts: FlowParts, { flow, source, target }: FlowJob, stop: AbortSignal) {
+  constructor(parts: FlowParts, job: FlowJob, stop: AbortSignal) {
+    const { flow, source, target } = job;
     this.#parts = parts;
+    this.#takesTurns = job.needsNoThread === true && target === null;
     this.#flow = flow;
     this.#stop = stop;
     this.#refill = new RetainedRefill(parts, parseEndpoint(flow.from).place, stop);
@@ -133,7 +139,8 @@ export class ReaderPort implements FlowPort {
   async read(messagesMax: number, bytesMax: number): Promise<TimedBatch | null> {
     const parts = this.#parts;
     const { signal } = this.#reads;
-    const batch = await parts.reader.read(messagesMax, bytesMax, signal);
+    const count = this.#takesTurns ? Math.min(messagesMax, turnMessagesMax) : messagesMax;
+    const batch = await parts.reader.read(count, bytesMax, signal);
     while (!parts.isCurrent() && !signal.aborted) await sleep(parts.clock, pollMs, signal);
     if (batch === null || signal.aborted) return null;
     const packet = batch.bytes.subarray(batch.ends.at(-2));
@@ -266,7 +273,8 @@ export class ReaderPort implements FlowPort {
   async add(messages: readonly MessageInit[]): Promise<number> {
     const { reader, clock, isCurrent } = this.#parts;
     // Without a sync to wait for, a bridge's source would outrun its target.
-    if (this.#isBridge && reader.stats.waitingMessages > 0)
+    const turnsMax = this.#isBridge ? messages.length / turnMessagesMax : 0;
+    for (let turn = 0; turn < turnsMax && reader.stats.waitingMessages > 0; turn += 1)
       await new Promise<void>(resolve => clock.defer(resolve));
     return await reader.add(isCurrent() ? messages : [], true);
   }

@@ -38,6 +38,9 @@ class FakeRemote implements RemoteKind {
   readonly records: FlowRecord[] = [];
   /** Records for a source; they stay until they are acknowledged. */
   readonly outbox: SourceRecord[] = [];
+  /** The records that one read of a source gives. */
+  batchSize = 10;
+  onRead: (() => void) | undefined;
   position: Position | null = null;
   /** With `losesAnswers` a write is stored and then fails. */
   mode: 'up' | 'down' | 'hangs' | 'losesAnswers' = 'up';
@@ -147,7 +150,12 @@ class FakeRemote implements RemoteKind {
     _place,
     { clock },
   ): Promise<Source> => ({
-    read: () => wait(clock, 100).then(() => this.outbox.slice(0, 10)),
+    read: async () => {
+      // A source that has a full batch gives it at once.
+      if (this.outbox.length < 1000) await wait(clock, 100);
+      this.onRead?.();
+      return this.outbox.slice(0, this.batchSize);
+    },
     done: async records => void this.outbox.splice(0, records.length),
     close: async () => {},
   });
