@@ -762,6 +762,7 @@ export interface Client extends AsyncDisposable {
     readonly clock?: Clock;
     readonly closed: Promise<MqttError | undefined>;
     ready(options?: CallOptions): Promise<void>;
+    reconnect(): void;
     publish(topic: string, payload: Uint8Array | ArrayBuffer | string, options?: PublishInit & PublishCallOptions): Promise<PublishResult>;
     subscribe(filter: string | readonly string[], options?: SubscribeInit & CallOptions): Promise<Subscription>;
     unsubscribe(filter: string | readonly string[], options?: CallOptions): Promise<ReadonlyMap<string, number>>;
