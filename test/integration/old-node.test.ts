@@ -83,7 +83,7 @@ for (const [archive, { entries, lib, standIns }] of Object.entries(archives)) {
 }
 
 test('only stand-ins use the web APIs that React Native 0.86 lacks', async t => {
-  t.after(stop);
+  new Fixture(t).defer(stop);
   const lacking =
     /\.throwIfAborted\(|\.abort\(\w|AbortSignal\.\w+\(|URL\.(parse|canParse)|\.searchParams|new (TextDecoder|DOMException)|structuredClone\(|\bcrypto\.getRandomValues/g;
   const { outputFiles } = await build({

@@ -7,7 +7,6 @@ export {
 } from './packet/client-codec.ts';
 export { checkInteger } from './packet/fields/field-writer.ts';
 export { checkTopicName, hasWildcard } from './packet/fields/topic-field.ts';
-export { utf8Decoder } from './packet/fields/utf8.ts';
 export { fixedHeaderEnd, remainingLength } from './packet/frame.ts';
 export { PacketType, type ProtocolVersion, type QoS } from './packet/packet-type.ts';
 export type {

@@ -11,7 +11,7 @@ export {
   variableByteIntegerLength,
   writeVariableByteInteger,
 } from './packet/fields/field-writer.ts';
-export { decodeUtf8, utf8Length, writeUtf8 } from './packet/fields/utf8.ts';
+export { decodeUtf8, utf8Decoder, utf8Length, writeUtf8 } from './packet/fields/utf8.ts';
 export { decodePublishProperties } from './packet/publish.ts';
 export { packetIdOffset, publishFrameSize, writePublishHead } from './packet/publish-frame.ts';
 export { PublishView } from './packet/publish-view.ts';

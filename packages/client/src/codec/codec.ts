@@ -1,5 +1,5 @@
 /** The codecs that need no other package. Each of the others has its own entry. */
-import { utf8Decoder } from '@godwit/protocol/client';
+import { utf8Decoder } from '@godwit/protocol/internal';
 
 /** Turns a value into the bytes of a payload, and back. */
 export interface Codec<T = unknown> {

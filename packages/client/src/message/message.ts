@@ -1,6 +1,7 @@
 /** A received message and the ways to acknowledge it. */
 // biome-ignore-all lint/suspicious/noTsIgnore: only older compilers find an error
-import { isReasonCodeOf, type PublishPacket, type QoS, utf8Decoder } from '@godwit/protocol/client';
+import { isReasonCodeOf, type PublishPacket, type QoS } from '@godwit/protocol/client';
+import { utf8Decoder } from '@godwit/protocol/internal';
 import * as packetType from '@godwit/protocol/packet-types';
 import type { PublishInit, UserProperties } from '../call-options.ts';
 import { hasExpired, lifetimes, secondsLeft } from './lifetime.ts';

@@ -1,5 +1,5 @@
 /** Parses the server's SCRAM messages (RFC 5802, section 7) and escapes user names. */
-import { utf8Decoder } from '@godwit/protocol/client';
+import { utf8Decoder } from '@godwit/protocol/internal';
 
 /** The server's first message. */
 export interface ServerFirst {

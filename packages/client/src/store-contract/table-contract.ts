@@ -5,7 +5,7 @@
 
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import { utf8Decoder } from '@godwit/protocol/client';
+import { utf8Decoder } from '@godwit/protocol/internal';
 import type { StoreTable } from '../store/store-table.ts';
 
 /** An empty table, and the operations that the tests perform around it. */

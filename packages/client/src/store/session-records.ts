@@ -14,8 +14,8 @@ import {
   fixedHeaderEnd,
   type PublishPacket,
   remainingLength,
-  utf8Decoder,
 } from '@godwit/protocol/client';
+import { utf8Decoder } from '@godwit/protocol/internal';
 import * as packetType from '@godwit/protocol/packet-types';
 import type { Clock } from '@godwit/runtime';
 import { Publication } from '../journal/publication.ts';

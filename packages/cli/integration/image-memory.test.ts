@@ -5,9 +5,9 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { readConfig } from '@godwit/server';
 import { Fixture } from '@godwit/testkit/fixture';
-import { memoryWarning } from '../../../packages/cli/src/start/least-memory.ts';
-import { root } from '../../../tools/distribution/workspace.ts';
+import { memoryWarning } from '../src/start/least-memory.ts';
 
+const root = join(import.meta.dirname, '../../..');
 const mib = 1024 ** 2;
 const skip = process.platform === 'win32' && 'needs a shell';
 
