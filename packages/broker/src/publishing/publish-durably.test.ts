@@ -49,3 +49,20 @@ test('a full disk ends the batch at the first message that needs it, without a f
   await subscribe(live, 'a');
   deepEqual([await publish(), await textsAt(live)], [{ count: 1, fault: null }, []]);
 });
+
+test('a call that need not wait for QoS 0 still waits for QoS 1, and for a disk that is behind', async () => {
+  const world = await durableWorld({ limits: { memoryBudgetBytes: 64 * 1024 ** 2 } });
+  const state = { ...good, qos: 0, retain: true } as const;
+  const picture = { ...state, payload: Buffer.alloc(512 * 1024) };
+  const waits: boolean[] = [];
+  for (const messages of [[state], [state, good], Array(64).fill(picture)]) {
+    let isWaiting = true;
+    void world.broker.publishDurably(messages, false).then(() => {
+      isWaiting = false;
+    });
+    await world.settle();
+    waits.push(isWaiting);
+    await world.sync();
+  }
+  deepEqual(waits, [false, true, true]);
+});

@@ -46,6 +46,7 @@ for (const [name, flow, qos, retain, options, cost] of [
   ['retained QoS 0 inwards', inbound, 0, true, {}, 'no sync'],
   ['retained QoS 0 inwards with autosave', inbound, 0, true, autosave, 'nothing'],
   ['QoS 1 inwards', inbound, 1, false, {}, 'a sync'],
+  ['QoS 1 inwards with only ack = "memory"', inbound, 1, false, { ack: 'memory' }, 'a sync'],
   ['QoS 1 inwards with autosave', inbound, 1, false, autosave, 'nothing'],
   ['QoS 1 inwards with autosave and a rule for the disk', inbound, 1, false, diskRule, 'a sync'],
   ['QoS 2 inwards with autosave', inbound, 2, false, autosave, 'a sync'],

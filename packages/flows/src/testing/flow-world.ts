@@ -175,6 +175,7 @@ export class FlowWorld {
   /** The remote's URL only has to be valid: the fake remote stands in for its kind. */
   url = 'file:///unused';
   autosaveMs = 0;
+  ack: BrokerOptions['ack'] = 'disk';
   ackRules: BrokerOptions['ackRules'] = [];
   isCurrent = true;
   /** The next runs, this many, break down as if their thread had died. */
@@ -229,7 +230,7 @@ export class FlowWorld {
     Object.assign(engine, { isCurrent: () => this.isCurrent });
     this.engine = engine;
     const readers = readersOf({ flows: this.#list });
-    const ack = autosaveMs > 0 ? 'memory' : 'disk';
+    const ack = autosaveMs > 0 ? 'memory' : this.ack;
     this.broker = new Broker({
       engine,
       clock,
