@@ -105,7 +105,7 @@ export class LocalEngine implements Engine {
   readonly #random: Random;
   readonly #data: DataDirectory;
   readonly #disk: PatientDisk;
-  readonly #limits: LocalLimits;
+  readonly #limits: Required<LocalLimits>;
   readonly #list: FileList;
   readonly #onDamage: LocalEngineOptions['onDamage'];
   readonly #journal: Journal;
@@ -147,6 +147,7 @@ export class LocalEngine implements Engine {
     this.#limits = completeLimits(options.limits ?? {});
     this.stats = stats;
     const { acceptBytesMax, entryBytesMax, segmentBytes, cacheBytesMax } = this.#limits;
+    const { segmentBytesMin, batchBytesMax } = this.#limits;
     const onError = (error: unknown): void => this.#fail(error);
     disk.onFailure?.(onError);
     const onRoom = (): void => this.#report();
@@ -162,12 +163,13 @@ export class LocalEngine implements Engine {
       set: acceptSet,
       cacheBytesMax,
       segmentBytes,
+      segmentBytesMin,
       onError,
       reportsUncertain: options.reportsUncertain ?? false,
     });
     const quota = acceptQuota(acceptBytesMax, options.quotaShare);
     const accept = { clock, journal, quota, stats, entryBytesMax, onRoom, onError };
-    this.#acceptLog = new LocalAcceptLog({ ...accept, store: this.#acceptStore });
+    this.#acceptLog = new LocalAcceptLog({ ...accept, batchBytesMax, store: this.#acceptStore });
     const stateSet = new SegmentSet();
     this.#stateStore = new StateStore({
       journal,
@@ -320,6 +322,7 @@ export class LocalEngine implements Engine {
       stats,
       prefix,
       segmentBytes: this.#limits.segmentBytes,
+      segmentBytesMin: this.#limits.segmentBytesMin,
       set,
       liveBytes: () => (isAccept ? this.#acceptStore : this.#stateStore).liveBytes,
       onRoom: () => (isAccept ? this.#acceptLog.lane : this.#stateLane).roomIsBack(),

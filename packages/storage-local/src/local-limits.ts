@@ -1,5 +1,8 @@
 /** The limits of the local engine and their defaults. */
 
+import { BATCH_BYTES_MAX } from './log/log-writer.ts';
+import { SEGMENT_BYTES_MIN } from './log/segment-sizes.ts';
+
 const MIB = 1024 * 1024;
 
 /**
@@ -28,10 +31,14 @@ export interface LocalLimits {
   readonly cacheBytesMax: number;
   /** Upper bound on the size of a file of a log, 4 KiB to 1 GiB; a longer record gets a longer file. */
   readonly segmentBytes: number;
+  /** The files grow and shrink in steps of this size, from 4 KiB. Simulations make it small. */
+  readonly segmentBytesMin?: number;
+  /** A batch of entries closes at this size, at most the default. Simulations make it small. */
+  readonly batchBytesMax?: number;
 }
 
 /** Defaults for omitted limits. */
-export const defaultLocalLimits: LocalLimits = {
+export const defaultLocalLimits: Required<LocalLimits> = {
   acceptBytesMax: 8192 * MIB,
   // The largest MQTT packet (256 MiB), plus room for the broker's metadata.
   entryBytesMax: 288 * MIB,
@@ -44,10 +51,12 @@ export const defaultLocalLimits: LocalLimits = {
   userBytesMax: 512 * MIB,
   cacheBytesMax: 64 * MIB,
   segmentBytes: 64 * MIB,
+  segmentBytesMin: SEGMENT_BYTES_MIN,
+  batchBytesMax: BATCH_BYTES_MAX,
 };
 
 /** Fills in the default limits. Throws RangeError if the result is invalid. */
-export function completeLimits(given: Partial<LocalLimits>): LocalLimits {
+export function completeLimits(given: Partial<LocalLimits>): Required<LocalLimits> {
   const limits = { ...defaultLocalLimits, ...given };
   const { acceptBytesMax, entryBytesMax, segmentBytes } = limits;
   for (const [name, value] of Object.entries(limits)) {
@@ -57,6 +66,11 @@ export function completeLimits(given: Partial<LocalLimits>): LocalLimits {
   }
   if (segmentBytes < 4096 || segmentBytes > 1024 * MIB) {
     throw new RangeError(`segmentBytes is ${segmentBytes}, must be 4 KiB to 1 GiB`);
+  }
+  if (limits.segmentBytesMin < 4096 || limits.batchBytesMax > BATCH_BYTES_MAX) {
+    throw new RangeError(
+      `segmentBytesMin is below 4 KiB, or batchBytesMax above ${BATCH_BYTES_MAX}`,
+    );
   }
   if (entryBytesMax > 1024 * MIB) {
     throw new RangeError(`entryBytesMax is ${entryBytesMax}, must be at most 1 GiB`);

@@ -1,6 +1,6 @@
 /** A batch of encoded entries for the accept log, with consecutive positions. */
 
-import { BATCH_BYTES_MAX, LogWriter } from '../log/log-writer.ts';
+import { LogWriter } from '../log/log-writer.ts';
 import { writeEntry } from './accept-items.ts';
 
 export class AcceptBatch {
@@ -29,10 +29,6 @@ export class AcceptBatch {
 
   get last(): number {
     return this.first + this.writer.count - 1;
-  }
-
-  get full(): boolean {
-    return this.writer.bodyBytes >= BATCH_BYTES_MAX;
   }
 
   /** Adds an entry and returns its offset in the record body. */

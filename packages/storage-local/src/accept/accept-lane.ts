@@ -9,7 +9,7 @@ import type { Clock, Timer } from '@godwit/runtime';
 import { EngineError } from '@godwit/storage';
 import type { Journal, Lane } from '../journal.ts';
 import { RECORD_HEADER_BYTES } from '../log/log-format.ts';
-import { BATCH_BYTES_MAX, LogWriter } from '../log/log-writer.ts';
+import { LogWriter } from '../log/log-writer.ts';
 import { AcceptBatch } from './accept-batch.ts';
 import type { AcceptStore } from './accept-store.ts';
 import { heldRuns, shrunk } from './held-runs.ts';
@@ -25,6 +25,8 @@ export interface AcceptLaneOptions {
   readonly clock: Clock;
   readonly journal: Journal;
   readonly store: AcceptStore;
+  /** A batch closes at this size, and so many bytes end the delay of a sync. */
+  readonly batchBytesMax: number;
   /** All entries up to this position are durable. */
   readonly onAccepted: (upTo: number) => void;
   /** Called when the free space may have changed. */
@@ -35,6 +37,7 @@ export class AcceptLane implements Lane {
   readonly #clock: Clock;
   readonly #journal: Journal;
   readonly #store: AcceptStore;
+  readonly #batchBytesMax: number;
   readonly #onAccepted: (upTo: number) => void;
   readonly #onRoom: () => void;
   readonly #settles = new SettleQueue();
@@ -84,6 +87,7 @@ export class AcceptLane implements Lane {
     this.#clock = options.clock;
     this.#journal = options.journal;
     this.#store = options.store;
+    this.#batchBytesMax = options.batchBytesMax;
     this.#onAccepted = options.onAccepted;
     this.#onRoom = options.onRoom;
     this.#bufferMs = options.journal.autosaveMs || BUFFER_MS;
@@ -125,16 +129,17 @@ export class AcceptLane implements Lane {
     canPace: boolean,
   ): number {
     const autosaves = this.#journal.autosaveMs > 0;
-    if (autosaves && this.#last?.full) this.#shrinkLast();
+    if (autosaves && this.#isLastFull) this.#shrinkLast();
     let batch = this.#last;
     // With autosave, a new entry is not counted at once, because it may replace one that is still held.
-    const uncounted = autosaves && !batch?.full && end - start < BATCH_BYTES_MAX ? end - start : 0;
-    if (batch === null || batch.full) batch = this.#newBatch(position);
+    const uncounted =
+      autosaves && !this.#isLastFull && end - start < this.#batchBytesMax ? end - start : 0;
+    if (batch === null || this.#isLastFull) batch = this.#newBatch(position);
     const at = batch.add(bytes, start, end);
     this.#added = position;
     this.#delayedBytes += end - start;
     const isSmall =
-      this.#delayedBytes - uncounted < BATCH_BYTES_MAX &&
+      this.#delayedBytes - uncounted < this.#batchBytesMax &&
       this.#unsynced.length < UNSYNCED_BATCHES_MAX;
     const mayDelay = canWait && isSmall && !this.#journal.syncsEachEntry;
     if (!(mayDelay && this.#journal.delay(this))) this.#urgent = position;
@@ -349,6 +354,10 @@ export class AcceptLane implements Lane {
     this.#batches[this.#batches.length - 1] = this.#last;
     const freedBytes = full.writer.bodyBytes - this.#last.writer.bodyBytes;
     this.#delayedBytes = Math.max(0, this.#delayedBytes - freedBytes);
+  }
+
+  get #isLastFull(): boolean {
+    return this.#last !== null && this.#last.writer.bodyBytes >= this.#batchBytesMax;
   }
 
   /** Somebody waits for an entry that is written, but not synced. */

@@ -52,6 +52,7 @@ export interface AcceptStoreOptions {
   readonly set: SegmentSet;
   readonly cacheBytesMax: number;
   readonly segmentBytes: number;
+  readonly segmentBytesMin: number;
   readonly reportsUncertain: boolean;
   readonly onError: (error: unknown) => void;
 }
@@ -99,6 +100,7 @@ export class AcceptStore {
       set,
       reader: this.reader,
       segmentBytes,
+      segmentBytesMin: options.segmentBytesMin,
       liveBytes: () => this.liveBytes,
       collect: (record, bodyAddress, items) => this.#collect(record, bodyAddress, items),
       move: items => {

@@ -24,6 +24,7 @@ export interface LocalAcceptLogOptions {
   readonly stats: LocalStats;
   readonly store: AcceptStore;
   readonly entryBytesMax: number;
+  readonly batchBytesMax: number;
   /** Called when `refusing` may have changed. */
   readonly onRoom: () => void;
   readonly onError: (error: unknown) => void;
@@ -61,6 +62,7 @@ export class LocalAcceptLog implements AcceptLog {
       clock,
       journal,
       store,
+      batchBytesMax: options.batchBytesMax,
       onAccepted: upTo => this.#acceptedListener(upTo),
       onRoom: () => this.#tellDrained(),
     });

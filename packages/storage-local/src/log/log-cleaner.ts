@@ -9,7 +9,6 @@ import type { LogReader } from './log-reader.ts';
 import type { Segment } from './segment.ts';
 import { type FoundRecord, recordsIn } from './segment-scan.ts';
 import type { SegmentSet } from './segment-set.ts';
-import { SEGMENT_BYTES_MIN } from './segment-sizes.ts';
 
 /** Bytes read per step. Live items are rewritten in steps of `MOVE_BYTES_MAX`. */
 const READ_BYTES = 256 * 1024;
@@ -23,6 +22,7 @@ export interface LogCleanerOptions<Item> {
   readonly set: SegmentSet;
   readonly reader: LogReader;
   readonly segmentBytes: number;
+  readonly segmentBytesMin: number;
   /** Total size of the live items, in bytes. */
   readonly liveBytes: () => number;
   /** Adds the record's live items to `items` and returns their size in bytes. */
@@ -48,9 +48,9 @@ export class LogCleaner<Item> {
 
   /** Starts cleaning if the log is mostly dead data, or has many short segments. */
   consider(): void {
-    const { set, liveBytes, segmentBytes } = this.#options;
+    const { set, liveBytes, segmentBytes, segmentBytesMin } = this.#options;
     if (this.#running !== null || set.segments.length < 2) return;
-    const usualBytes = Math.min(segmentBytes, Math.max(SEGMENT_BYTES_MIN, set.current.size));
+    const usualBytes = Math.min(segmentBytes, Math.max(segmentBytesMin, set.current.size));
     // With two segments, only a large one from an earlier run or a burst is worth cleaning.
     if (set.segments.length === 2 && usualBytes === segmentBytes) return;
     const isMostlyDead = set.bytes > 2 * usualBytes + 2 * liveBytes();

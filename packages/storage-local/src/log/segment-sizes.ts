@@ -18,6 +18,7 @@ const FIRST_BYTES_MAX = 8 * MIB;
 const RECENT_MS = 4000;
 
 export class SegmentSizes {
+  readonly #bytesMin: number;
   readonly #bytesMax: number;
   readonly #liveBytes: () => number;
   /** The bytes that were written in about the last `RECENT_MS`. */
@@ -25,7 +26,8 @@ export class SegmentSizes {
   /** The monotonic time at which the current segment began; null before the first one of this run. */
   #begunAtMs: number | null = null;
 
-  constructor(bytesMax: number, liveBytes: () => number) {
+  constructor(bytesMax: number, liveBytes: () => number, bytesMin: number = SEGMENT_BYTES_MIN) {
+    this.#bytesMin = bytesMin;
     this.#bytesMax = bytesMax;
     this.#liveBytes = liveBytes;
   }
@@ -52,7 +54,7 @@ export class SegmentSizes {
   }
 
   #bounded(bytes: number): number {
-    const units = Math.max(1, Math.round(bytes / SEGMENT_BYTES_MIN));
-    return Math.min(this.#bytesMax, units * SEGMENT_BYTES_MIN);
+    const units = Math.max(1, Math.round(bytes / this.#bytesMin));
+    return Math.min(this.#bytesMax, units * this.#bytesMin);
   }
 }

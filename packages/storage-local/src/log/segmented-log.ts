@@ -43,6 +43,8 @@ export interface SegmentedLogOptions {
   readonly prefix: string;
   /** Upper bound on the size of a segment; a larger record gets a larger one. */
   readonly segmentBytes: number;
+  /** Segments have whole multiples of this size. */
+  readonly segmentBytesMin: number;
   /** The log's segments. Holds those of earlier runs by the time the log opens. */
   readonly set: SegmentSet;
   /** Total size of the log's live items, in bytes. */
@@ -92,7 +94,11 @@ export class SegmentedLog {
   constructor(options: SegmentedLogOptions) {
     this.#options = options;
     this.#set = options.set;
-    this.#sizes = new SegmentSizes(options.segmentBytes, options.liveBytes);
+    this.#sizes = new SegmentSizes(
+      options.segmentBytes,
+      options.liveBytes,
+      options.segmentBytesMin,
+    );
   }
 
   get current(): Segment {

@@ -46,7 +46,7 @@ interface MovingValue {
 export interface StateStoreOptions {
   readonly journal: Journal;
   readonly stats: LocalStats;
-  readonly limits: LocalLimits;
+  readonly limits: Required<LocalLimits>;
   readonly log: SegmentedLog;
   readonly set: SegmentSet;
   readonly random: Random;
@@ -108,6 +108,7 @@ export class StateStore {
       set,
       reader: this.reader,
       segmentBytes: limits.segmentBytes,
+      segmentBytesMin: limits.segmentBytesMin,
       liveBytes: () => this.liveBytes,
       collect: (record, bodyAddress, items) => this.#collect(record, bodyAddress, items),
       move: items => {
