@@ -6,6 +6,7 @@ export { CacheFolder } from './database/cache-folder.ts';
 export { DatabaseConnection, DatabaseError } from './database/database-connection.ts';
 export { DatabaseLogs } from './database/database-logs.ts';
 export type { DatabaseTerm, FollowedData } from './database/database-term.ts';
+export { RecentCommits } from './database/recent-commits.ts';
 export { Standby } from './database/standby.ts';
 export { downloadDatabase, hasDatabaseData, uploadDatabase } from './database/transfer.ts';
 export { writeText } from './disk/whole-files.ts';

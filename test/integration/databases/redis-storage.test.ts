@@ -44,7 +44,7 @@ describe('what only Redis does', { skip, concurrency: true }, () => {
     await until(() => publish().then(code => code === 0));
   });
 
-  test('a failover to a lagging replica is noticed', async t => {
+  test('a failover to a lagging replica loses nothing', async t => {
     const [primary, replica] = await Promise.all([redisDatabase(), redisDatabase()]);
     const site = new DatabaseSite(t, { url: `${replica.url},${new URL(primary.url).host}` });
     for (const server of [primary, replica]) site.own(server);
@@ -58,11 +58,13 @@ describe('what only Redis does', { skip, concurrency: true }, () => {
     await until(() => replica.cli('EXISTS', 'mark'));
     await replica.cli('CONFIG', 'SET', 'masterauth', 'wrong');
     await primary.cli('CLIENT', 'KILL', 'TYPE', 'replica');
-    await site.queue(broker, 'gone');
+    await site.queue(broker, 'lagging');
     await primary.server.kill();
     await replica.cli('REPLICAOF', 'NO', 'ONE');
-    await broker.says(/has gone back in time: all messages/);
-    assert.deepEqual(await site.drain(broker), ['replicated']);
+    await broker.says(/stored again/);
+    await broker.close();
+    assert.deepEqual(await site.drain(await site.start()), ['replicated', 'lagging']);
+    assert.doesNotMatch(broker.said(), /has gone back/);
   });
 
   test('a service that hides its settings needs the operator’s consent', async t => {

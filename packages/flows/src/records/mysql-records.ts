@@ -53,8 +53,11 @@ class MysqlRecords implements RecordTable {
   }
 
   async inspect(): Promise<TableState> {
-    const [{ flush, hasBinlog, syncBinlog, engine }] = await this.#rows<Record<string, unknown>>(
+    const [{ flush, hasBinlog, syncBinlog, engine, serverId }] = await this.#rows<
+      Record<string, unknown>
+    >(
       `select @@innodb_flush_log_at_trx_commit as flush, @@log_bin as hasBinlog, @@sync_binlog as syncBinlog,
+        concat(@@server_id, ' ', connection_id()) as serverId,
         (select engine from information_schema.tables
           where table_schema = database() and table_name = 'godwit_records') as engine`,
     );
@@ -64,7 +67,7 @@ class MysqlRecords implements RecordTable {
       ...(hasBinlog && flush !== 3 ? riskOf('sync_binlog', String(syncBinlog), ['1']) : []),
       ...riskOf('the engine of godwit_records', (engine as string | null) ?? 'InnoDB', ['InnoDB']),
     ];
-    return { risks, roomBytes: Infinity };
+    return { risks, roomBytes: Infinity, serverId: String(serverId) };
   }
 
   async note(name: string): Promise<string> {

@@ -48,8 +48,9 @@ class PostgresRecords implements RecordTable {
   }
 
   async inspect(): Promise<TableState> {
-    const [{ fsync, commit, persistence }] = await this.#rows<Record<string, string>>(
+    const [{ fsync, commit, persistence, serverId }] = await this.#rows<Record<string, string>>(
       `select current_setting('fsync') as fsync, current_setting('synchronous_commit') as commit,
+        pg_postmaster_start_time()::text as "serverId",
         (select relpersistence from pg_class where oid = to_regclass('godwit_records')) as persistence`,
     );
     const risks = [
@@ -59,7 +60,7 @@ class PostgresRecords implements RecordTable {
         'logged',
       ]),
     ];
-    return { risks, roomBytes: Infinity };
+    return { risks, roomBytes: Infinity, serverId };
   }
 
   async note(name: string): Promise<string> {
@@ -102,10 +103,15 @@ class PostgresRecords implements RecordTable {
     }
     const values: unknown[] = [this.#name, Buffer.from(expected), Buffer.from(head)];
     const bind = (value: unknown): string => `$${values.push(value)}`;
+    // The steps of one statement do not see each other's rows.
+    const lasting = added.filter(
+      ({ log, number }) =>
+        !removed.some(range => range.log === log && number >= range.first && number < range.end),
+    );
     const steps = [
       `update godwit_records set bytes = $3
         where name = $1 and log = '~head' and number = 0 and bytes = $2 returning 1`,
-      ...added.map(
+      ...lasting.map(
         ({ log, number, bytes }) =>
           `insert into godwit_records select $1, ${bind(log)}, ${bind(number)}, ${bind(bytes)} from step0`,
       ),

@@ -14,8 +14,10 @@ import { type OpenTable, readOnlyError, riskOf } from './table-options.ts';
 const commitScript = `
 local head = redis.call('GET', KEYS[1]) or ''
 if head ~= ARGV[1] and head ~= ARGV[2] then return 0 end
+local begun = {}
 for at = 2, #KEYS do
-  if ARGV[2 * at] ~= '1' and redis.call('EXISTS', KEYS[at]) == 0 then
+  if ARGV[2 * at] == '1' then begun[KEYS[at]] = true end
+  if not begun[KEYS[at]] and redis.call('EXISTS', KEYS[at]) == 0 then
     return redis.error_reply('ERR the key ' .. KEYS[at] .. ' was deleted; restore a backup')
   end
 end
@@ -67,8 +69,8 @@ class RedisRecords implements RecordTable {
   }
 
   async inspect(): Promise<TableState> {
-    const [memory, pairs] = await Promise.all([
-      infoOf(this.#redis, 'memory'),
+    const [info, pairs] = await Promise.all([
+      infoOf(this.#redis, 'default'),
       this.#redis.command<Buffer[]>('CONFIG', 'GET', '*append*').catch(unlessHidden([])),
     ]);
     const texts = pairs.map(String);
@@ -76,16 +78,17 @@ class RedisRecords implements RecordTable {
       riskOf(setting, texts.includes(setting) ? texts[texts.indexOf(setting) + 1] : undefined, [
         safe,
       ]);
-    const bytesMax = Number(memory.get('maxmemory'));
+    const bytesMax = Number(info.get('maxmemory'));
     this.#showsRoom = bytesMax > 0;
     return {
       risks: [
         ...risk('appendonly', 'yes'),
         ...risk('appendfsync', 'always'),
         ...risk('no-appendfsync-on-rewrite', 'no'),
-        ...riskOf('maxmemory-policy', memory.get('maxmemory_policy'), safePolicies),
+        ...riskOf('maxmemory-policy', info.get('maxmemory_policy'), safePolicies),
       ],
-      roomBytes: this.#showsRoom ? bytesMax - Number(memory.get('used_memory')) : Infinity,
+      roomBytes: this.#showsRoom ? bytesMax - Number(info.get('used_memory')) : Infinity,
+      serverId: info.get('run_id'),
     };
   }
 

@@ -56,6 +56,7 @@ export class DatabaseServer {
   /** Until this time, the log does not repeat that the database fails. */
   #quietUntilMs = 0;
   #risks = '';
+  #loggedRepeats = 0;
 
   /**
    * Resolves when the server is active or stands by. It waits for a database that is away.
@@ -247,6 +248,10 @@ export class DatabaseServer {
       this.#quietUntilMs = nowMs + repeatMs;
     }
     this.#fault = fault;
+    const commits = connection.repeatedCommits - this.#loggedRepeats;
+    if (commits > 0)
+      this.log.warn('the database had lost its last commits; they are stored again', { commits });
+    this.#loggedRepeats += commits;
     const risks = connection.acceptsLoss ? connection.risks.join(', ') : '';
     if (risks !== this.#risks && risks !== '')
       this.log.warn('acceptDataLoss is set, and the database can lose messages', { risks });

@@ -2,6 +2,7 @@
  * A broker's connection to its database. It runs one call at a time, connects again after any
  * failure, and uses no server whose settings can lose a confirmed write.
  */
+import { randomUUID } from 'node:crypto';
 import { type Clock, Serializer, timeoutAfter } from '@godwit/runtime';
 import { EngineError } from '@godwit/storage';
 import type { RecordTable } from '@godwit/storage/adapter';
@@ -36,11 +37,15 @@ export class DatabaseConnection {
   roomBytes: number = Number.POSITIVE_INFINITY;
   /** The server's settings that can lose a confirmed write. */
   risks: readonly string[] = [];
+  /** The number of commits that were sent again because a failover had lost them. */
+  repeatedCommits = 0;
   readonly clock: Clock;
   readonly acceptsLoss: boolean;
   readonly #connect: DatabaseOptions['connect'];
   readonly #calls = new Serializer();
   #table: RecordTable | null = null;
+  #connectionId = '';
+  #serverId: string | undefined;
   #inspectAtMs = 0;
   #timeoutMs = TIMEOUT_MS_MIN;
   #isClosed = false;
@@ -51,6 +56,17 @@ export class DatabaseConnection {
     this.clock = clock;
     this.acceptsLoss = acceptsLoss;
     this.#connect = connect;
+  }
+
+  /** Identifies the connection, and the server process behind it as last inspected. */
+  get server(): string {
+    return `${this.#connectionId} ${this.#serverId}`;
+  }
+
+  /** Whether it is certain that {@link server} still has this value. Rejects with {@link DatabaseError}. */
+  isStill(server: string): Promise<boolean> {
+    this.#inspectAtMs = Number.NEGATIVE_INFINITY;
+    return this.call(async () => this.#serverId !== undefined && this.server === server);
   }
 
   /** Makes one attempt. Rejects with {@link DatabaseError}. */
@@ -85,6 +101,7 @@ export class DatabaseConnection {
         reject,
       );
     });
+    this.#connectionId = randomUUID();
     this.#inspectAtMs = Number.NEGATIVE_INFINITY;
     return this.#table;
   }
@@ -95,8 +112,9 @@ export class DatabaseConnection {
   }
 
   async #inspect(table: RecordTable): Promise<void> {
-    const { risks, roomBytes } = await this.#inTime(table.inspect());
+    const { risks, roomBytes, serverId } = await this.#inTime(table.inspect());
     this.risks = risks;
+    this.#serverId = serverId;
     this.roomBytes = roomBytes;
     this.#inspectAtMs = this.clock.monotonicMs() + INSPECT_MS;
     if (risks.length === 0 || this.acceptsLoss) return;

@@ -4,7 +4,8 @@
  * Every commit replaces the installation's head, and only if that is still the head which this
  * writer left. So one comparison shuts out a replaced broker on all logs at once, and keeps a broker
  * from adding to a database that has gone back in time. A commit is repeated until the database
- * answers. After a refused commit nothing more is written. See docs/adr/0074-database-storage.md.
+ * answers. After a refusal that `RecentCommits` cannot mend, nothing more is written.
+ * See docs/adr/0074-database-storage.md.
  */
 import { randomUUID } from 'node:crypto';
 import { sleep } from '@godwit/runtime';
@@ -14,6 +15,7 @@ import { StaleCopyError } from '../replicated/file-log-reader.ts';
 import type { Logs, ReplicatedLog } from '../replicated/replicated-log.ts';
 import type { DatabaseConnection, DatabaseError } from './database-connection.ts';
 import { type Head, headText, noHead, parseHead } from './head.ts';
+import { RecentCommits } from './recent-commits.ts';
 
 const HOME_LOG = 'home';
 const RECORD_BYTES_MAX = 128 * 1024;
@@ -43,6 +45,7 @@ export class DatabaseLogs implements Logs {
   /** The last commit that this writer knows to be stored. */
   head: Head = noHead;
   readonly #database: DatabaseConnection;
+  readonly #recent: RecentCommits;
   readonly #waiting: Change[] = [];
   /** The number of each log's last record, once this writer has needed it. */
   readonly #ends = new Map<string, number>();
@@ -51,7 +54,8 @@ export class DatabaseLogs implements Logs {
   #error: Error | null = null;
   #isCommitting = false;
 
-  constructor(database: DatabaseConnection) {
+  constructor(database: DatabaseConnection, recent: RecentCommits = new RecentCommits()) {
+    this.#recent = recent;
     this.#database = database;
   }
 
@@ -144,18 +148,23 @@ export class DatabaseLogs implements Logs {
       removed: changes.flatMap(({ removed }) => removed ?? []),
       isReserved,
     };
-    if (!(await this.#call(table => table.commit(commit)))) throw overtakenError();
+    if (!(await this.#retry(() => this.#recent.commit(this.#database, commit))))
+      throw overtakenError();
     this.head = head;
     for (const { bytes } of commit.added) this.#database.roomBytes -= bytes.length;
     onFault?.(null);
   }
 
-  /** A writer repeats a failed call. A reader gets the error. */
-  async #call<T>(run: (table: RecordTable) => Promise<T>): Promise<T> {
+  #call<T>(run: (table: RecordTable) => Promise<T>): Promise<T> {
+    return this.#retry(() => this.#database.call(run));
+  }
+
+  /** A writer repeats a failed attempt. A reader gets the error. */
+  async #retry<T>(attempt: () => Promise<T>): Promise<T> {
     for (;;) {
       if (this.#error !== null) throw this.#error;
       try {
-        return await this.#database.call(run);
+        return await attempt();
       } catch (error) {
         if (this.#writing === null || this.#error !== null) throw this.#error ?? error;
         this.#writing.onFault?.(error as DatabaseError);

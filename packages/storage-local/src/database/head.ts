@@ -36,6 +36,12 @@ export function parseHead(text: string): Head {
   }
 }
 
+/** Whether `found` is an earlier state of the history of `known`, to which nobody has added since. */
+export function isEarlier(found: Head, known: Head): boolean {
+  if (found.writer === known.writer) return found.revision < known.revision;
+  return found.revision <= known.base.revision && found.wallMs <= known.base.wallMs;
+}
+
 /** Says which commits up to `known` a database with `found` lacks; null if it has them all. */
 export function lossBetween(known: Head, found: Head): string | null {
   const isSameTerm = found.writer === known.writer;

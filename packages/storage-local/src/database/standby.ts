@@ -19,16 +19,21 @@ import type { KnownHead } from './cache-folder.ts';
 import { type DatabaseConnection, DatabaseError } from './database-connection.ts';
 import { DatabaseLogs } from './database-logs.ts';
 import { DatabaseTerm, type FollowedData, TAKEOVER_MS, type TermParts } from './database-term.ts';
-import { type Head, lossBetween } from './head.ts';
+import { type Head, headText, isEarlier, lossBetween, parseHead } from './head.ts';
+import { RecentCommits } from './recent-commits.ts';
 
 const POLL_MS = 200;
 /** A slow answer counts for at most this much silence, since the active broker has waited too. */
 const POLL_SILENCE_MS_MAX = 1_000;
+/** The silence before a takeover after a failover. The active broker may need this long to reconnect. */
+const FAILOVER_MS = 8_000;
 const NOTE_MS = 1_000;
 /** `ReplicatedDisk` reserves six times the size of a file. A database needs at most twice the size. */
 const ROOM_FACTOR = 3;
 
 export interface StandbyOptions extends Omit<TermParts, 'logs' | 'lease' | 'copy' | 'disk'> {
+  /** The commits of this process's earlier terms, if another `Standby` has begun those. */
+  readonly recent?: RecentCommits;
   /** Gets each failure that is waited out, and null when the database works. It may throw to give up. */
   readonly onFault: (error: Error | null) => void;
   /** @param folder has this broker's files from before the loss, if it was the active one */
@@ -49,11 +54,16 @@ interface Following {
 
 export class Standby {
   readonly #options: StandbyOptions;
+  readonly #recent: RecentCommits;
   #known: KnownHead | null = null;
   #following: Following | null = null;
   /** The logs of the latest term, whose head is the newest that this broker knows. */
   #written: DatabaseLogs | null = null;
+  /** The head at the last look; null after a failure. */
+  #lastHead: string | null = null;
   #silentMs = 0;
+  /** The database has failed or gone back, and the active broker has not been seen writing since. */
+  #isAfterFailover = false;
   #lookedAtMs = 0;
   #noteAtMs = 0;
   /** This process has seen the installation's data in the database. */
@@ -63,6 +73,7 @@ export class Standby {
 
   constructor(options: StandbyOptions) {
     this.#options = options;
+    this.#recent = options.recent ?? new RecentCommits();
   }
 
   /** Resolves when this broker is the active one. Call it again after the term is closed. */
@@ -78,8 +89,9 @@ export class Standby {
       } catch (error) {
         signal.throwIfAborted();
         if ((error as EngineError).code === 'version') throw error;
-        this.#silentMs = 0;
-        if (!(error instanceof DatabaseError)) this.#following = null;
+        this.#lastHead = null;
+        if (error instanceof DatabaseError) this.#isAfterFailover = true;
+        else this.#following = null;
         if (!isLocked(error) && !(error instanceof StaleCopyError)) onFault(error as Error);
       }
     }
@@ -87,16 +99,21 @@ export class Standby {
 
   async #look(signal: AbortSignal): Promise<DatabaseTerm | null> {
     const { database, onStandingBy, onEmpty } = this.#options;
-    const head = await new DatabaseLogs(database).readHead();
+    const head = parseHead(await this.#recent.repeat(database));
+    const known = this.#written ? { head: this.#written.head, isOwn: true } : this.#known!;
+    const mayReturn = this.#mayReturn(known, head);
+    const isSilent = this.#countSilence(head, mayReturn);
+    if (mayReturn && !isSilent) return null;
     if (head.revision > 0) this.#hasSeenData = true;
     // A dump that is being restored looks like an empty database, and must not meet a new installation.
     else if (this.#hasSeenData && !database.acceptsLoss) throw this.#emptiedError();
     // The cache of an earlier run shows a loss, and is newer than any other local data.
     else if (this.#known!.head.revision === 0) await onEmpty?.();
-    const wasOwn = await this.#compare(head);
+    const wasOwn = await this.#compare(known, head);
+    this.#recent.expire(database);
     const following = await this.#follow(head, signal);
     const isFree = wasOwn || following.home.record.phase === 'released';
-    if (isFree || this.#silentMs >= TAKEOVER_MS) {
+    if (isFree || isSilent) {
       // The release may be newer than `head`. That claim would be refused, and the cache built anew.
       const { revision } = await following.logs.readHead();
       return revision === head.revision ? this.#claim(following, signal) : null;
@@ -108,6 +125,24 @@ export class Standby {
     return null;
   }
 
+  /** Whether the database lacks commits that another broker may still repeat. */
+  #mayReturn({ head: known, isOwn }: KnownHead, head: Head): boolean {
+    if (head.revision === 0 || (isOwn && head.writer === known.writer)) return false;
+    return (this.#hasSeenData || this.#isAfterFailover) && isEarlier(head, known);
+  }
+
+  /** @returns whether the head has stood still for long enough to take over */
+  #countSilence(head: Head, isBehind: boolean): boolean {
+    const nowMs = this.#options.database.clock.monotonicMs();
+    const pauseMs = Math.min(nowMs - this.#lookedAtMs, POLL_SILENCE_MS_MAX);
+    const isSame = headText(head) === this.#lastHead;
+    if (isBehind || (!isSame && this.#lastHead !== null)) this.#isAfterFailover = isBehind;
+    this.#lookedAtMs = nowMs;
+    this.#lastHead = headText(head);
+    this.#silentMs = isSame ? this.#silentMs + pauseMs : 0;
+    return this.#silentMs >= (this.#isAfterFailover ? FAILOVER_MS : TAKEOVER_MS);
+  }
+
   #emptiedError(): DatabaseError {
     const { cache } = this.#options;
     const source =
@@ -117,9 +152,8 @@ export class Standby {
   }
 
   /** Reports a loss. Resolves with whether the last writer was this broker, or its ended predecessor. */
-  async #compare(head: Head): Promise<boolean> {
+  async #compare(known: KnownHead, head: Head): Promise<boolean> {
     const { cache, database, onLoss } = this.#options;
-    const known = this.#written ? { head: this.#written.head, isOwn: true } : this.#known!;
     const loss = lossBetween(known.head, head);
     if (loss !== null) {
       this.#following = null;
@@ -132,17 +166,14 @@ export class Standby {
     return this.#known.isOwn;
   }
 
-  /** Brings the cache up to `head`, and counts the active broker's silence. */
+  /** Brings the cache up to `head`. */
   async #follow(head: Head, signal: AbortSignal): Promise<Following> {
     const { database, cache } = this.#options;
     const { clock } = database;
     const before = this.#following?.head.writer === head.writer ? this.#following : null;
     const isUsable = before !== null && cache.hasCopy;
-    const pauseMs = Math.min(clock.monotonicMs() - this.#lookedAtMs, POLL_SILENCE_MS_MAX);
-    this.#lookedAtMs = clock.monotonicMs();
-    this.#silentMs = before?.head.revision === head.revision ? this.#silentMs + pauseMs : 0;
     if (isUsable && before.head.revision === head.revision) return before;
-    const logs = isUsable ? before.logs : new DatabaseLogs(database);
+    const logs = isUsable ? before.logs : new DatabaseLogs(database, this.#recent);
     const home = await homeAt(logs, head, database);
     if (home.record.phase === 'adopting')
       throw new DatabaseError('a restore or import into it has not finished', false);
@@ -169,6 +200,7 @@ export class Standby {
     signal.throwIfAborted();
     signal.addEventListener('abort', abort);
     this.#following = null;
+    this.#lastHead = null;
     logs.writeAfter(head, { isReserved: true, onFault });
     try {
       const changes = { dataFormatMax: NEWEST_FORMAT };

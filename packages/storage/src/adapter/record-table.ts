@@ -23,6 +23,7 @@ export interface TableCommit {
   /** The new text of the note `head`. No other commit has this text. */
   readonly head: string;
   readonly added: readonly TableRecord[];
+  /** Applied after `added`, so a range may include records of this commit. */
   readonly removed: readonly RecordRange[];
   /** The writer stays within `roomBytes` by itself, so a full database should still take the commit. */
   readonly isReserved: boolean;
@@ -33,6 +34,8 @@ export interface TableState {
   readonly risks: readonly string[];
   /** Infinite if the server does not say. */
   readonly roomBytes: number;
+  /** Changes when another server process answers, as behind a proxy. Absent if the server hides it. */
+  readonly serverId?: string | undefined;
 }
 
 /**

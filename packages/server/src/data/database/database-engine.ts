@@ -2,7 +2,12 @@
 import type { DatabaseSettings } from '@godwit/flows/records';
 import type { Engine } from '@godwit/storage';
 import { DataDirectory, LocalEngine, type LocalLimits } from '@godwit/storage-local';
-import { type CacheFolder, type DatabaseTerm, Standby } from '@godwit/storage-local/internal';
+import {
+  type CacheFolder,
+  type DatabaseTerm,
+  RecentCommits,
+  Standby,
+} from '@godwit/storage-local/internal';
 import { databaseSegmentBytes } from '../open-storage.ts';
 import { databaseError, lossText, openCache, openDatabase } from './open-database.ts';
 
@@ -15,6 +20,9 @@ export interface DatabaseEngineOptions extends Omit<DatabaseSettings, 'url'> {
   /** Ends the wait for the other broker. */
   readonly signal?: AbortSignal;
 }
+
+/** The last commits of failed engines, by database. The next engine repeats those that a failover has lost. */
+const leftCommits = new Map<string, RecentCommits>();
 
 /**
  * Returns an engine whose data is in Redis, MySQL or PostgreSQL. While another broker is active on
@@ -39,7 +47,11 @@ export async function openDatabaseEngine(
   let term: DatabaseTerm | undefined;
   let isStandingBy = false;
   let fault: string | undefined;
+  const left = leftCommits.get(database.label);
+  const recent = left ?? new RecentCommits();
+  leftCommits.delete(database.label);
   const close = async (): Promise<void> => {
+    if (term?.isOver ?? left) leftCommits.set(database.label, recent);
     await term?.close();
     cache?.close();
     database.connection.close();
@@ -49,6 +61,7 @@ export async function openDatabaseEngine(
     term = await new Standby({
       database: database.connection,
       cache,
+      recent,
       aloneMsMax: Number.POSITIVE_INFINITY,
       onFault(error) {
         if (error !== null && term === undefined && !isStandingBy) throw error;
