@@ -83,8 +83,16 @@ describe('what only Redis does', { skip, concurrency: true }, () => {
     );
     await assert.rejects(site.start(), /appendfsync is hidden and must be always/);
     const broker = await site.start([`storage.url=${site.url}&acceptDataLoss=true`]);
+    const standby = await site.start([`storage.url=${site.url}&acceptDataLoss=true`]);
     await site.subscribe(broker);
     await redis.cli('FLUSHALL');
-    await broker.says(/all data is gone.*is the active one/s);
+    for (const one of [broker, standby]) await one.says(/lost all data/);
+    assert.deepEqual([broker.urls, standby.urls], [[], []]);
+    for (const one of [broker, standby]) await one.close();
+    const fresh = await site.start(
+      [`storage.url=${site.url}&acceptDataLoss=true`],
+      broker.cacheDir,
+    );
+    await fresh.says(/all data is gone.*is the active one/s);
   });
 });

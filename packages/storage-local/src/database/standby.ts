@@ -106,7 +106,7 @@ export class Standby {
     if (mayReturn && !isSilent) return null;
     if (head.revision > 0) this.#hasSeenData = true;
     // A dump that is being restored looks like an empty database, and must not meet a new installation.
-    else if (this.#hasSeenData && !database.acceptsLoss) throw this.#emptiedError();
+    else if (this.#hasSeenData) throw this.#emptiedError();
     // The cache of an earlier run shows a loss, and is newer than any other local data.
     else if (this.#known!.head.revision === 0) await onEmpty?.();
     const wasOwn = await this.#compare(known, head);
