@@ -2,7 +2,7 @@
 import { systemClock } from '@godwit/runtime';
 import type { RecordTable, TableCommit, TableState } from '@godwit/storage/adapter';
 import { connectRedis, type RedisConnection } from '../remotes/redis/redis-connection.ts';
-import { replicaWait } from '../remotes/redis/replica-wait.ts';
+import { SentinelGuard } from './sentinel-guard.ts';
 import { type OpenTable, readOnlyError, riskOf } from './table-options.ts';
 
 /**
@@ -41,37 +41,41 @@ return {first[1], redis.call('XREVRANGE', KEYS[1], '+', '-', 'COUNT', 1)[1][1]}`
 /** The policies that evict only keys with an expiry, which the records never have. */
 const safePolicies = ['noeviction', ...['lru', 'lfu', 'random', 'ttl'].map(by => `volatile-${by}`)];
 
-export const openTable: OpenTable = (remote, { name, needsPrimary }) => {
+export const openTable: OpenTable = (remote, { name, timeoutMs, needsPrimary }) => {
   const context = { name, brokerId: '', clock: systemClock };
   // The braces keep all keys on one node of a Redis Cluster.
   const prefix = `godwit:{${name}}:`;
-  return connectRedis(remote, `${prefix}head`, context, async connection => {
-    const table = new RedisRecords(connection, prefix, replicaWait(remote, connection, context));
+  const prepare = async (connection: RedisConnection): Promise<RecordTable> => {
+    const hasSentinels = remote.urls[0].searchParams.has('sentinel');
+    const guard = hasSentinels ? new SentinelGuard(remote, connection, context) : null;
+    const table = new RedisRecords(connection, prefix, guard);
     // A node of a cluster redirects this read if another node has the keys.
     await table.note('head');
     if (needsPrimary && (await infoOf(connection, 'replication')).get('role') === 'slave')
       throw readOnlyError();
     return table;
-  });
+  };
+  return connectRedis(remote, `${prefix}head`, context, prepare, timeoutMs);
 };
 
 class RedisRecords implements RecordTable {
   readonly #redis: RedisConnection;
   readonly #prefix: string;
-  readonly #waitForReplicas: () => Promise<void>;
+  readonly #guard: SentinelGuard | null;
   /** The server shows its free memory, without which no writer can reserve room. */
   #showsRoom = false;
 
-  constructor(redis: RedisConnection, prefix: string, waitForReplicas: () => Promise<void>) {
+  constructor(redis: RedisConnection, prefix: string, guard: SentinelGuard | null) {
     this.#redis = redis;
     this.#prefix = prefix;
-    this.#waitForReplicas = waitForReplicas;
+    this.#guard = guard;
   }
 
   async inspect(): Promise<TableState> {
     const [info, pairs] = await Promise.all([
       infoOf(this.#redis, 'default'),
       this.#redis.command<Buffer[]>('CONFIG', 'GET', '*append*').catch(unlessHidden([])),
+      this.#guard?.refresh(),
     ]);
     const texts = pairs.map(String);
     const risk = (setting: string, safe: string): string[] =>
@@ -126,11 +130,12 @@ class RedisRecords implements RecordTable {
     ];
     if (!(await this.#redis.command('EVAL', commitScript, `${keys.length}`, ...keys, ...values)))
       return false;
-    await this.#waitForReplicas();
+    await this.#guard?.confirm();
     return true;
   }
 
   close(): void {
+    this.#guard?.close();
     void this.#redis.close();
   }
 

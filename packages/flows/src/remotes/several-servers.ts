@@ -1,7 +1,7 @@
 /** Connects to one of a remote's servers, so that a dead one delays a flow only by seconds. */
 import { once } from 'node:events';
 import { connect as dial } from 'node:net';
-import { type Clock, sleep, type Timer } from '@godwit/runtime';
+import { type Clock, sleep, type Timer, timeoutAfter } from '@godwit/runtime';
 import { openTunnel } from '@godwit/transport/internal';
 import { addressOf } from './connecting.ts';
 import type { FlowContext, RemoteConfig } from './remote.ts';
@@ -74,6 +74,22 @@ export function connectInTurn<T>(
   };
   tryNext();
   return promise;
+}
+
+/** Makes each attempt of `connect` fail after `timeoutMs`, if that is set. */
+export function limited<T>(connect: Connect<T>, clock: Clock, timeoutMs?: number): Connect<T> {
+  if (timeoutMs === undefined) return connect;
+  return (url, abandoned) =>
+    new Promise((resolve, reject) => {
+      const late = new AbortController();
+      const timer = timeoutAfter(clock, timeoutMs, () => {
+        reject(new RemoteError('down', `no answer within ${timeoutMs} ms`));
+        late.abort();
+      });
+      connect(url, AbortSignal.any([abandoned, late.signal]))
+        .finally(() => timer.cancel())
+        .then(resolve, reject);
+    });
 }
 
 function joinedError(urls: readonly URL[], errors: ReadonlyMap<URL, RemoteError>): RemoteError {

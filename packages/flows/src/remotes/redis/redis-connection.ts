@@ -5,7 +5,7 @@ import { createClient, createCluster, RESP_TYPES } from '@redis/client';
 import { addressOf, securedUrl } from '../connecting.ts';
 import type { FlowContext, RemoteConfig } from '../remote.ts';
 import { RemoteError, toRemoteError } from '../remote-error.ts';
-import { connectAndWatch, portProbe } from '../several-servers.ts';
+import { connectAndWatch, limited, portProbe } from '../several-servers.ts';
 import { withTimeout } from '../waiting.ts';
 import { watchingPrimary } from './primary-watch.ts';
 
@@ -46,16 +46,18 @@ export function splitPlace(place: string): [type: string, name: string] {
  * Connects to the first server on which `prepare` succeeds, and returns the result of `prepare`. With
  * the option `sentinel`, the URL's servers are asked for the primary.
  * @param key in a Redis Cluster, all commands go to the node that has this key
+ * @param timeoutMs time limit for the attempt at one server, in place of the flow's own
  */
 export function connectRedis<T>(
   remote: RemoteConfig,
   key: string,
   flow: FlowContext,
   prepare: (connection: RedisConnection) => Promise<T>,
+  timeoutMs?: number,
 ): Promise<T> {
   const group = remote.urls[0].searchParams.get('sentinel');
   const probe = portProbe(group === null ? 6379 : 26_379);
-  return connectAndWatch(remote, flow, probe, async (url, abandoned) => {
+  const attempt = async (url: URL, abandoned: AbortSignal): Promise<T> => {
     const use = async (connection: RedisConnection): Promise<T> => {
       try {
         // A sentinel may not know of a failover yet.
@@ -90,7 +92,8 @@ export function connectRedis<T>(
       );
       return await use(await connectCluster(remote, url, key, watched, abandoned));
     });
-  });
+  };
+  return connectAndWatch(remote, flow, probe, limited(attempt, flow.clock, timeoutMs));
 }
 
 function nameOf({ host, port }: Address): string {

@@ -11,43 +11,69 @@ import { askSentinel, type RedisConnection } from './redis-connection.ts';
 const [askAgainMs, retryMs] = [1000, 60_000];
 const replicaWaitMs = 2000;
 
+interface SentinelView {
+  /** `HOST:PORT` of the primary. */
+  readonly primary: string | undefined;
+  /** The number of healthy replicas. */
+  readonly healthy: number;
+}
+
 /** Returns a function that resolves when all healthy replicas have the connection's writes so far. */
 export function replicaWait(
   remote: RemoteConfig,
-  { command, address }: RedisConnection,
+  connection: RedisConnection,
   flow: FlowContext,
 ): () => Promise<void> {
   let urls = remote.urls;
   if (!urls[0].searchParams.has('sentinel')) return async () => {};
   let [needed, askAtMs] = [0, Number.NEGATIVE_INFINITY];
-  const ask = async (url: URL, abandoned: AbortSignal): Promise<[Buffer[][], Buffer[]]> => {
-    const replies = await askSentinel<[Buffer[][], Buffer[]]>(
-      remote,
-      url,
-      flow,
-      ['REPLICAS', 'GET-MASTER-ADDR-BY-NAME'],
-      abandoned,
-    );
+  const ask = async (url: URL, abandoned: AbortSignal): Promise<SentinelView> => {
+    const view = await askForReplicas(remote, url, flow, abandoned);
     urls = [...new Set([url, ...urls])];
-    return replies;
+    return view;
   };
   return async () => {
     if (flow.clock.monotonicMs() >= askAtMs) {
       // A primary works on without its sentinels.
-      const [replicas, primary] = await connectInTurn(urls, ask, flow).catch(() => []);
-      if (primary && primary.join(':') !== address)
-        throw new RemoteError('down', `${address} is no longer the primary`);
-      needed = replicas?.filter(isHealthy).length ?? needed;
-      askAtMs = flow.clock.monotonicMs() + (primary ? askAgainMs : retryMs);
+      const view = await connectInTurn(urls, ask, flow).catch(() => null);
+      if (view?.primary && view.primary !== connection.address)
+        throw new RemoteError('down', `${connection.address} is no longer the primary`);
+      needed = view?.healthy ?? needed;
+      askAtMs = flow.clock.monotonicMs() + (view?.primary ? askAgainMs : retryMs);
     }
-    if (needed === 0) return;
-    const count = await command<number>('WAIT', `${needed}`, `${replicaWaitMs}`).catch(
-      (error: Error) =>
-        /^(NOPERM|ERR unknown command)/.test(error.message) ? needed : Promise.reject(error),
-    );
+    const count = await waitForReplicas(connection, needed, replicaWaitMs);
     if (count < needed)
       throw new RemoteError('down', `only ${count} of ${needed} replicas have confirmed the write`);
   };
+}
+
+/** Asks the sentinel at `url` for the primary and its replicas. */
+export async function askForReplicas(
+  remote: RemoteConfig,
+  url: URL,
+  flow: FlowContext,
+  abandoned: AbortSignal,
+): Promise<SentinelView> {
+  const [replicas, primary] = await askSentinel<[Buffer[][], Buffer[] | null]>(
+    remote,
+    url,
+    flow,
+    ['REPLICAS', 'GET-MASTER-ADDR-BY-NAME'],
+    abandoned,
+  );
+  return { primary: primary?.join(':'), healthy: replicas.filter(isHealthy).length };
+}
+
+/** @returns how many replicas have the connection's writes; `needed` if the user may not ask */
+export async function waitForReplicas(
+  { command }: RedisConnection,
+  needed: number,
+  waitMs: number,
+): Promise<number> {
+  if (needed === 0) return 0;
+  return await command<number>('WAIT', `${needed}`, `${waitMs}`).catch((error: Error) =>
+    /^(NOPERM|ERR unknown command)/.test(error.message) ? needed : Promise.reject(error),
+  );
 }
 
 /** @param fields names and values in turn */
