@@ -39,7 +39,7 @@ const nextSteps: Readonly<Record<Exclude<AlarmName, 'queue'>, string>> = {
   session: 'bring the client back, or end its session with "godwit ctl end CLIENT_ID"',
   site: 'check its network link and "godwit ctl refused", and run "godwit ctl flows" on its gateway; disable the user of a site that is closed',
   storage:
-    'check the disk and its free space (in a cluster, the log servers first), and read the log',
+    'check the disk and its free space (in a cluster, the log servers first; with storage.url, the database and the maxmemory of Redis), and read the log',
   stream: 'limit the sender with "godwit ctl client-limit", or raise the bytesMax of the stream',
   tenant: 'see "godwit ctl tenants"',
 };

@@ -84,6 +84,10 @@ class RedisRecords implements RecordTable {
       ]);
     const bytesMax = Number(info.get('maxmemory'));
     this.#showsRoom = bytesMax > 0;
+    // Redis makes room for each write as long as it has keys with an expiry to evict.
+    const canEvict =
+      info.get('maxmemory_policy')?.startsWith('volatile-') &&
+      info.values().some(value => /^keys=\d+,expires=[1-9]/.test(value));
     return {
       risks: [
         ...risk('appendonly', 'yes'),
@@ -91,7 +95,8 @@ class RedisRecords implements RecordTable {
         ...risk('no-appendfsync-on-rewrite', 'no'),
         ...riskOf('maxmemory-policy', info.get('maxmemory_policy'), safePolicies),
       ],
-      roomBytes: this.#showsRoom ? bytesMax - Number(info.get('used_memory')) : Infinity,
+      roomBytes:
+        this.#showsRoom && !canEvict ? bytesMax - Number(info.get('used_memory')) : Infinity,
       serverId: info.get('run_id'),
     };
   }

@@ -11,7 +11,7 @@ const queueTexts = {
 const memoryText =
   'the memory budget (limits.memoryBudgetBytes) is exhausted for these kinds of data; see "godwit ctl status"';
 const fullText =
-  'storage is full (the disk or storage.bytesMax); nothing new can be stored; retained QoS 0 values are delivered, and stored later';
+  'storage is full (the disk, the database of storage.url, or storage.bytesMax); nothing new can be stored; retained QoS 0 values are delivered, and stored later';
 /** The log names a refused holder of memory once in this time. */
 const memoryRepeatMs = 600_000;
 

@@ -13,6 +13,8 @@ const TIMEOUT_MS_MAX = 40_000;
 const HANDSHAKE_MS = 5_000;
 /** The settings of a server can change while a connection lasts, and so does its free room. */
 const INSPECT_MS = 1_000;
+/** A server that makes room by itself may run out of it, so it is also inspected after this many bytes. */
+const INSPECT_BYTES = 4 * 1024 ** 2;
 
 /** The database has not answered a call, or has refused it. */
 export class DatabaseError extends EngineError {
@@ -47,6 +49,7 @@ export class DatabaseConnection {
   #connectionId = '';
   #serverId: string | undefined;
   #inspectAtMs = 0;
+  #uninspectedBytes = 0;
   #timeoutMs = TIMEOUT_MS_MIN;
   #isClosed = false;
   /** Rejects the step that is under way. */
@@ -67,6 +70,13 @@ export class DatabaseConnection {
   isStill(server: string): Promise<boolean> {
     this.#inspectAtMs = Number.NEGATIVE_INFINITY;
     return this.call(async () => this.#serverId !== undefined && this.server === server);
+  }
+
+  /** Counts the bytes of a commit against the server's free room. */
+  noteWritten(bytes: number): void {
+    this.roomBytes -= bytes;
+    this.#uninspectedBytes += bytes;
+    if (this.#uninspectedBytes >= INSPECT_BYTES) this.#inspectAtMs = Number.NEGATIVE_INFINITY;
   }
 
   /** Makes one attempt. Rejects with {@link DatabaseError}. */
@@ -116,6 +126,7 @@ export class DatabaseConnection {
     this.risks = risks;
     this.#serverId = serverId;
     this.roomBytes = roomBytes;
+    this.#uninspectedBytes = 0;
     this.#inspectAtMs = this.clock.monotonicMs() + INSPECT_MS;
     if (risks.length === 0 || this.acceptsLoss) return;
     throw new DatabaseError(

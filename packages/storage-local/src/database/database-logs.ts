@@ -151,7 +151,7 @@ export class DatabaseLogs implements Logs {
     if (!(await this.#retry(() => this.#recent.commit(this.#database, commit))))
       throw overtakenError();
     this.head = head;
-    for (const { bytes } of commit.added) this.#database.roomBytes -= bytes.length;
+    for (const { bytes } of commit.added) this.#database.noteWritten(bytes.length);
     onFault?.(null);
   }
 

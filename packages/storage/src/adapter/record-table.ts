@@ -32,7 +32,7 @@ export interface TableCommit {
 export interface TableState {
   /** The server's settings that can lose a confirmed write, each with the value that it needs. */
   readonly risks: readonly string[];
-  /** Infinite if the server does not say. */
+  /** Infinite if the server does not say, or can make room by itself. */
   readonly roomBytes: number;
   /** Changes when another server process answers, as behind a proxy. Absent if the server hides it. */
   readonly serverId?: string | undefined;
