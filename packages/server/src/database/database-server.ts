@@ -145,10 +145,14 @@ export class DatabaseServer {
       },
       onStandingBy: async data => {
         await this.#warmStart.follow(data);
-        if (this.#warmStart.isLoading) return;
-        if (!this.#isStandingBy) this.log.info('standing by', { database: label });
-        this.#isStandingBy = true;
-        this.#noteStarted();
+        const isReady = !this.#warmStart.isLoading;
+        if (isReady && !this.#isStandingBy) this.log.info('standing by', { database: label });
+        this.#isStandingBy = isReady;
+        if (isReady) this.#noteStarted();
+      },
+      onCacheOutdated: () => {
+        this.#isStandingBy = false;
+        return this.#warmStart.discard();
       },
       onStandby: isThere =>
         isThere ? this.log.info('a standby is there') : this.log.warn('the standby is gone'),

@@ -8,7 +8,7 @@ import { type DatabaseTerm, type FollowedData, StandbyDisk } from '@godwit/stora
 import type { Log } from '../log/log.ts';
 import type { Server } from '../server.ts';
 
-/** The pause after a failed preload. A takeover meanwhile is an ordinary start. */
+/** The pause after the second failed preload within this time. A takeover meanwhile is an ordinary start. */
 const retryMs = 60_000;
 
 interface Preload extends FollowedData {
@@ -21,6 +21,7 @@ export class WarmStart {
   readonly #log: Log;
   #preload: Preload | null = null;
   #retryAtMs = 0;
+  #failedAtMs = Number.NEGATIVE_INFINITY;
 
   constructor(start: (disk: Disk, dataId: string) => Promise<Server>, log: Log) {
     this.#start = start;
@@ -42,8 +43,13 @@ export class WarmStart {
     server.catch(({ message }: Error) => {
       if (this.#preload?.server !== server) return;
       this.#preload = null;
-      this.#retryAtMs = systemClock.monotonicMs() + retryMs;
-      this.#log.warn('cannot preload the data, so a takeover takes longer', { reason: message });
+      const nowMs = systemClock.monotonicMs();
+      // A single failure may only mean that a file has vanished just as it was opened.
+      const pauses = nowMs - this.#failedAtMs < retryMs;
+      this.#failedAtMs = nowMs;
+      if (pauses) this.#retryAtMs = nowMs + retryMs;
+      const outcome = pauses ? ', so a takeover takes longer' : '; trying again';
+      this.#log.warn(`cannot preload the data${outcome}`, { reason: message });
     });
   }
 

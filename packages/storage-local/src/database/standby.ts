@@ -40,6 +40,8 @@ export interface StandbyOptions extends Omit<TermParts, 'logs' | 'lease' | 'copy
   readonly onLoss: (description: string, folder: string | null) => void;
   /** Called at each look while the cache is up to date and another broker is active. */
   readonly onStandingBy?: (data: FollowedData) => Promise<void> | void;
+  /** Called before the files of the cache are deleted or moved, which must then be out of use. */
+  readonly onCacheOutdated?: () => Promise<void>;
   /** Called before a new installation is begun in the database. It may throw to prevent that. */
   readonly onEmpty?: () => Promise<void>;
 }
@@ -157,6 +159,7 @@ export class Standby {
     const loss = lossBetween(known.head, head);
     if (loss !== null) {
       this.#following = null;
+      await this.#options.onCacheOutdated?.();
       onLoss(loss, known.isOwn ? await cache.keepCopy(database.clock.wallMs()) : null);
     }
     if (loss !== null || head.writer !== known.head.writer) this.#hasLoss = loss !== null;
@@ -173,6 +176,7 @@ export class Standby {
     const before = this.#following?.head.writer === head.writer ? this.#following : null;
     const isUsable = before !== null && cache.hasCopy;
     if (isUsable && before.head.revision === head.revision) return before;
+    if (!isUsable) await this.#options.onCacheOutdated?.();
     const logs = isUsable ? before.logs : new DatabaseLogs(database, this.#recent);
     const home = await homeAt(logs, head, database);
     if (home.record.phase === 'adopting')
