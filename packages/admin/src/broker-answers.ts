@@ -32,6 +32,8 @@ export interface StatusAnswer {
   readonly hasUsers: boolean;
   /** The time of the last verified backup; null if none was found. Absent until a schedule has looked. */
   readonly lastBackupAt?: string | null | undefined;
+  /** Whether a second broker stands by on the database. Absent without `storage.url`. */
+  readonly standby?: 'present' | 'gone' | 'none' | undefined;
   /** Absent in the answer of an older version. */
   readonly memory?: MemoryReport;
   /** Empty while half of the pool is free, and absent in the answer of an older version. */

@@ -73,5 +73,5 @@ export type {
 export { AlarmTimes } from './stats/alarm-times.ts';
 export type { LimitUse } from './stats/limit-uses.ts';
 export type { Sample } from './stats/sampler.ts';
-export type { StorageFacts } from './storage-facts.ts';
+export type { StandbyState, StorageFacts } from './storage-facts.ts';
 export type { LoginRights, UserRight, UserRights } from './user-rights.ts';

@@ -2,6 +2,9 @@
 import type { Alarm } from './alarms/alarm.ts';
 import { brokerAlarm } from './alarms/broker-alarm.ts';
 
+/** Whether a second broker stands by on the database. `gone`: this broker has had a partner, and has none now. */
+export type StandbyState = 'present' | 'gone' | 'none';
+
 export interface StorageFacts {
   /** The data directory. */
   readonly folder: string;
@@ -11,9 +14,13 @@ export interface StorageFacts {
   readonly almostFullPercent?: number | undefined;
   /** The files that had damaged parts set aside, and the messages lost from each. */
   readonly damage: readonly { readonly file: string; readonly count: number }[];
-  /** The problems of the database of `storage.url`, as sentences. */
+  /** The problems of the database of `storage.url` as sentences, and its standby. */
   readonly database?:
-    | { readonly error: string | undefined; readonly loss: string | undefined }
+    | {
+        readonly error: string | undefined;
+        readonly loss: string | undefined;
+        readonly standby?: StandbyState;
+      }
     | undefined;
   readonly backup?:
     | {
@@ -49,6 +56,7 @@ export function storageAlarms({
     alarms.push(brokerAlarm('storage-database-failed', { error: database.error }));
   if (database?.loss)
     alarms.push(brokerAlarm('storage-database-lost-data', { description: database.loss }));
+  if (database?.standby === 'gone') alarms.push(brokerAlarm('storage-standby-gone', {}));
   return backup === undefined ? alarms : [...alarms, ...backupAlarms(backup, command)];
 }
 

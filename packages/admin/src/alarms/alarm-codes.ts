@@ -43,6 +43,7 @@ export const brokerAlarmFields = {
   'storage-database-failed': ['error'],
   'storage-database-lost-data': ['description'],
   'storage-not-ready': ['state'],
+  'storage-standby-gone': [],
   'stream-deletes-early': ['stream', 'count'],
   'tenant-offline': ['mountPoint', 'count', 'percent'],
   'tenant-over-rate': ['mountPoint'],

@@ -374,6 +374,13 @@ const kinds: { readonly [Code in BrokerAlarmCode]: AlarmKind<Code> } = {
         : `the storage ${state === 'failed' ? 'has' : 'is'} ${state}`,
     nextStep: ({ state }) => (state === 'stalled' ? stepForStall : nextSteps.storage),
   },
+  'storage-standby-gone': {
+    name: 'storage',
+    severity: 'warning',
+    message: 'the standby broker is gone, so no broker can take over from this one',
+    nextStep:
+      'start the other broker, or read its log; if you have removed it on purpose, a restart of this broker ends the alarm',
+  },
 };
 
 export function brokerAlarm<Code extends BrokerAlarmCode>(

@@ -48,6 +48,7 @@ const sentences: Readonly<Record<Exclude<AlarmCode, 'limit-hit'>, string>> = {
   'tenant-offline': 'many clients of the tenant {mountPoint} were offline',
   'tenant-over-rate': 'the tenant {mountPoint} exceeded its rate limit',
   'storage-database-failed': 'the database of the storage failed',
+  'storage-standby-gone': 'the standby broker was gone',
   'storage-database-lost-data': 'the database of the storage had gone back in time',
   'storage-not-ready': 'the storage was not ready ({state})',
   'flow-all-paused': 'all flows were paused because the data was a copy',

@@ -128,6 +128,7 @@ export function metricInfos(): readonly MetricInfo[] {
     refusalMetric,
     expiryMetric,
     backupMetric,
+    standbyMetric,
     ...totalMetrics.map(([one]) => one),
     ...statInfos,
     ...flowMetrics,
@@ -155,7 +156,7 @@ export async function measure(
   process: ProcessWatch,
 ): Promise<readonly Measurement[]> {
   const totals = await broker.inspector.totals();
-  const backup = storageFacts?.()?.backup;
+  const { backup, database } = storageFacts?.() ?? {};
   return [
     ...ofBroker(broker.metrics),
     ...measuredMessages(broker),
@@ -177,6 +178,10 @@ export async function measure(
         backup?.verifiedAtMs === undefined
           ? []
           : [{ labels: {}, value: backup.verifiedAtMs / 1000 }],
+    },
+    {
+      info: standbyMetric,
+      values: database ? [{ labels: {}, value: Number(database.standby === 'present') }] : [],
     },
     ...totalMetrics.map(([info, of]) => measurement(info, of(totals))),
     ...measuredStats({ ...engineStats(), ...serverStats() }),
@@ -207,6 +212,12 @@ const backupMetric = info(
   'godwit_backup_verified_timestamp_seconds',
   'gauge',
   'The Unix time of the last verified backup; 0 if the broker has found none. Only with `storage.backup`, once its folder has been read.',
+);
+
+const standbyMetric = info(
+  'godwit_standby_present',
+  'gauge',
+  '1 while a second broker stands by on the database, and otherwise 0. Only with `storage.url`.',
 );
 
 const endingMetric = info(

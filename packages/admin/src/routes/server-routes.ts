@@ -109,6 +109,12 @@ export const serverRoutes = [
         .describe(
           'The time of the last verified backup, in ISO 8601. Null if the broker has found none, and absent without `storage.backup` or until its folder has been read.',
         ),
+      standby: z
+        .enum(['present', 'gone', 'none'])
+        .optional()
+        .describe(
+          'Whether a second broker stands by on the database. `gone` means that this broker has had a partner. Absent without `storage.url`.',
+        ),
       hasUsers: z.boolean().describe('Whether there is an authenticator `store`, for `/users`.'),
     }),
     run: async (
@@ -123,6 +129,7 @@ export const serverRoutes = [
       nativeTcp: isNative(),
       hasUsers: users !== null,
       lastBackupAt: lastBackupAt(storageFacts?.()?.backup),
+      standby: storageFacts?.()?.database?.standby,
       memory: broker.memory,
       largestHolders: await holdersForStatus(broker),
     }),

@@ -4,7 +4,7 @@
  */
 import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
-import type { StorageFacts } from '@godwit/admin';
+import type { StandbyState, StorageFacts } from '@godwit/admin';
 import { shellWord, sleep, systemClock } from '@godwit/runtime';
 import type { Disk } from '@godwit/storage-local';
 import {
@@ -51,6 +51,8 @@ export class DatabaseServer {
   #hasStarted = false;
   #hasTerm = false;
   #isStandingBy = false;
+  /** The other broker of the pair, as the current term sees it. */
+  #standby: StandbyState = 'none';
   #fault: string | undefined;
   #loss: { readonly text: string; readonly folder: string | null } | undefined;
   /** Until this time, the log does not repeat that the database fails. */
@@ -154,8 +156,11 @@ export class DatabaseServer {
         this.#isStandingBy = false;
         return this.#warmStart.discard();
       },
-      onStandby: isThere =>
-        isThere ? this.log.info('a standby is there') : this.log.warn('the standby is gone'),
+      onStandby: isThere => {
+        this.#standby = isThere ? 'present' : 'gone';
+        if (isThere) this.log.info('a standby is there');
+        else this.log.warn('the standby is gone');
+      },
       onEmpty: () => refuseLocalData(this.#loaded.config.storage.dataDir!),
     });
   }
@@ -163,6 +168,7 @@ export class DatabaseServer {
   async #takeOver(standby: Standby): Promise<DatabaseTerm> {
     const { admin } = this.#loaded.config;
     this.#isStandingBy = false;
+    this.#standby = 'none';
     if (admin.port !== undefined)
       this.#port ??= await openStandbyPort(admin, () => this.#isStandingBy);
     return standby
@@ -225,7 +231,8 @@ export class DatabaseServer {
   /** The alarm about a loss lasts until the operator has removed the data that was kept. */
   get #facts(): StorageFacts['database'] {
     const { text, folder = null } = this.#loss ?? {};
-    return { error: this.#fault, loss: folder === null || existsSync(folder) ? text : undefined };
+    const loss = folder === null || existsSync(folder) ? text : undefined;
+    return { error: this.#fault, loss, standby: this.#standby };
   }
 
   #keep(loaded: LoadedConfig): void {

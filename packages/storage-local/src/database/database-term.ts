@@ -34,6 +34,8 @@ export interface TermParts {
   readonly disk: ReplicatedDisk;
   /** How long the term waits for its database while it knows of no standby. */
   readonly aloneMsMax: number;
+  /** The broker is one of a pair, so a standby that does not appear counts as gone. */
+  readonly expectsStandby: boolean;
   /** Called when a standby has appeared or is gone. */
   readonly onStandby?: ((isThere: boolean) => void) | undefined;
 }
@@ -49,7 +51,8 @@ export class DatabaseTerm implements FollowedData {
   readonly #tending: Promise<void>;
   /** The time in the standby's note at the last read. */
   #standbyNoteMs = Number.POSITIVE_INFINITY;
-  #unchangedReads = STANDBY_READS_MAX;
+  #unchangedReads = 0;
+  #hasStandby = false;
   #isReading = false;
 
   constructor(parts: TermParts) {
@@ -83,10 +86,6 @@ export class DatabaseTerm implements FollowedData {
     await cache.remember({ head: logs.head, isOwn: true });
   }
 
-  get #hasStandby(): boolean {
-    return this.#unchangedReads < STANDBY_READS_MAX;
-  }
-
   /** Counts ticks rather than time, so that a pause of this process does not look like an outage. */
   async #tend(): Promise<void> {
     const { lease, logs, cache, database, aloneMsMax } = this.#parts;
@@ -116,10 +115,16 @@ export class DatabaseTerm implements FollowedData {
     const note = await this.#parts.database.call(table => table.note('standby')).catch(() => null);
     this.#isReading = false;
     if (note === null) return;
-    const hadStandby = this.#hasStandby;
     // A flush or a restored dump also changes the note, but never to a later time.
-    this.#unchangedReads = Number(note) > this.#standbyNoteMs ? 0 : this.#unchangedReads + 1;
+    const isNew = Number(note) > this.#standbyNoteMs;
+    this.#unchangedReads = isNew ? 0 : this.#unchangedReads + 1;
     this.#standbyNoteMs = Number(note);
-    if (this.#hasStandby !== hadStandby) this.#parts.onStandby?.(this.#hasStandby);
+    const hasAppeared = isNew && !this.#hasStandby;
+    const isGone =
+      this.#unchangedReads === STANDBY_READS_MAX &&
+      (this.#hasStandby || this.#parts.expectsStandby);
+    if (!hasAppeared && !isGone) return;
+    this.#hasStandby = hasAppeared;
+    this.#parts.onStandby?.(hasAppeared);
   }
 }

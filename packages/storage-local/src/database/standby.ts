@@ -31,7 +31,8 @@ const NOTE_MS = 1_000;
 /** `ReplicatedDisk` reserves six times the size of a file. A database needs at most twice the size. */
 const ROOM_FACTOR = 3;
 
-export interface StandbyOptions extends Omit<TermParts, 'logs' | 'lease' | 'copy' | 'disk'> {
+export interface StandbyOptions
+  extends Pick<TermParts, 'database' | 'cache' | 'aloneMsMax' | 'onStandby'> {
   /** The commits of this process's earlier terms, if another `Standby` has begun those. */
   readonly recent?: RecentCommits;
   /** Gets each failure that is waited out, and null when the database works. It may throw to give up. */
@@ -72,6 +73,8 @@ export class Standby {
   #hasSeenData = false;
   /** The database has lost commits, and no broker has begun a term since this one noticed. */
   #hasLoss = false;
+  /** This process has seen another broker at work, which has not handed over to it since. */
+  #hasPartner = false;
 
   constructor(options: StandbyOptions) {
     this.#options = options;
@@ -114,8 +117,9 @@ export class Standby {
     const wasOwn = await this.#compare(known, head);
     this.#recent.expire(database);
     const following = await this.#follow(head, signal);
-    const isFree = wasOwn || following.home.record.phase === 'released';
-    if (isFree || isSilent) {
+    const isReleased = following.home.record.phase === 'released';
+    if (isReleased && !wasOwn) this.#hasPartner = false;
+    if (wasOwn || isReleased || isSilent) {
       // The release may be newer than `head`. That claim would be refused, and the cache built anew.
       const { revision } = await following.logs.readHead();
       return revision === head.revision ? this.#claim(following, signal) : null;
@@ -138,7 +142,9 @@ export class Standby {
     const nowMs = this.#options.database.clock.monotonicMs();
     const pauseMs = Math.min(nowMs - this.#lookedAtMs, POLL_SILENCE_MS_MAX);
     const isSame = headText(head) === this.#lastHead;
-    if (isBehind || (!isSame && this.#lastHead !== null)) this.#isAfterFailover = isBehind;
+    const hasMoved = !isSame && this.#lastHead !== null;
+    if (isBehind || hasMoved) this.#isAfterFailover = isBehind;
+    this.#hasPartner ||= hasMoved;
     this.#lookedAtMs = nowMs;
     this.#lastHead = headText(head);
     this.#silentMs = isSame ? this.#silentMs + pauseMs : 0;
@@ -215,7 +221,12 @@ export class Standby {
       await lease.update({ phase: 'serving', ...(this.#hasLoss && { dataId: randomUUID() }) });
       this.#hasLoss = false;
       this.#hasSeenData = true;
-      return new DatabaseTerm({ ...this.#options, logs, lease, copy, disk });
+      const onStandby = (isThere: boolean): void => {
+        this.#hasPartner = true;
+        this.#options.onStandby?.(isThere);
+      };
+      const pair = { expectsStandby: this.#hasPartner, onStandby };
+      return new DatabaseTerm({ ...this.#options, ...pair, logs, lease, copy, disk });
     } finally {
       if (logs.head !== head) this.#written = logs;
       signal.removeEventListener('abort', abort);

@@ -103,6 +103,7 @@ const replacesStep: Readonly<Record<Exclude<AlarmCode, ClusterProblemCode>, bool
   'site-away': false,
   'storage-database-failed': false,
   'storage-database-lost-data': false,
+  'storage-standby-gone': false,
   'storage-not-ready': false,
   'stream-deletes-early': false,
   'tenant-offline': false,

@@ -18,11 +18,12 @@ const aboutMs = 10_000;
 /** A one-line summary of the broker's status. */
 function About({ data }: { readonly data: Status | undefined }) {
   if (data === undefined) return <p class="about quiet">…</p>;
-  const { version, phase, uptimeSeconds, listeners, homes, lastBackupAt } = data;
+  const { version, phase, uptimeSeconds, listeners, homes, lastBackupAt, standby } = data;
   const facts = [
     `Godwit ${version}`,
     phase === 'running' ? `up ${duration(uptimeSeconds)}` : phase,
     ...(homes ? [`${homes} homes`] : []),
+    ...(standby && standby !== 'none' ? [`standby ${standby}`] : []),
     ...listeners,
     ...(lastBackupAt ? [`last verified backup ${fullTime(Date.parse(lastBackupAt))}`] : []),
     ...(lastBackupAt === null ? ['no backup found'] : []),
