@@ -6,7 +6,7 @@ import type { RecordTable, TableCommit, TableState } from '@godwit/storage/adapt
 import type { Connection } from 'mysql2/promise';
 import { connectMysql, mysqlError } from '../remotes/sql/mysql-connection.ts';
 import { guarded } from '../remotes/waiting.ts';
-import { type OpenTable, readOnlyError, riskOf } from './table-options.ts';
+import { countFitting, type OpenTable, readOnlyError, riskOf } from './table-options.ts';
 
 const missingTable = 1146;
 
@@ -91,6 +91,19 @@ class MysqlRecords implements RecordTable {
   read(log: string, from: number, countMax: number): ReturnType<RecordTable['read']> {
     return this.#rows(`select number, bytes from godwit_records
       where ${this.#inLog(log)} and number >= ${from} order by number limit ${countMax}`);
+  }
+
+  async countFitting(
+    log: string,
+    from: number,
+    countMax: number,
+    bytesMax: number,
+  ): Promise<number> {
+    const rows = await this.#rows<{
+      size: number;
+    }>(`select length(bytes) as size from godwit_records
+      where ${this.#inLog(log)} and number >= ${from} order by number limit ${countMax}`);
+    return countFitting(rows, bytesMax);
   }
 
   /** The transaction is one packet, so that a broker which is paused holds no lock. */

@@ -6,7 +6,7 @@ import type { RecordTable, TableCommit, TableState } from '@godwit/storage/adapt
 import type { Client } from 'pg';
 import { connectPostgres, postgresError } from '../remotes/sql/postgres-connection.ts';
 import { guarded } from '../remotes/waiting.ts';
-import { type OpenTable, readOnlyError, riskOf } from './table-options.ts';
+import { countFitting, type OpenTable, readOnlyError, riskOf } from './table-options.ts';
 
 const missingTable = '42P01';
 
@@ -91,6 +91,20 @@ class PostgresRecords implements RecordTable {
       [this.#name, log, from],
     );
     return rows.map(({ number, bytes }) => ({ number: Number(number), bytes }));
+  }
+
+  async countFitting(
+    log: string,
+    from: number,
+    countMax: number,
+    bytesMax: number,
+  ): Promise<number> {
+    const rows = await this.#rows<{ size: number }>(
+      `select octet_length(bytes) as size from godwit_records
+        where name = $1 and log = $2 and number >= $3 order by number limit ${countMax}`,
+      [this.#name, log, from],
+    );
+    return countFitting(rows, bytesMax);
   }
 
   async commit({ expected, head, added, removed }: TableCommit): Promise<boolean> {

@@ -38,6 +38,19 @@ local first = redis.call('XRANGE', KEYS[1], '-', '+', 'COUNT', 1)[1]
 if not first then return {'0', '0'} end
 return {first[1], redis.call('XREVRANGE', KEYS[1], '+', '-', 'COUNT', 1)[1][1]}`;
 
+/** ARGV: the first number, the most records, and the most bytes. */
+const fittingScript = `
+local count, room = 0, tonumber(ARGV[3])
+repeat
+  local entries = redis.call('XRANGE', KEYS[1], ARGV[1] + count, '+', 'COUNT', 32)
+  for _, entry in ipairs(entries) do
+    room = room - #entry[2][2]
+    if room < 0 or count == tonumber(ARGV[2]) then return count end
+    count = count + 1
+  end
+until #entries < 32
+return count`;
+
 /** The policies that evict only keys with an expiry, which the records never have. */
 const safePolicies = ['noeviction', ...['lru', 'lfu', 'random', 'ttl'].map(by => `volatile-${by}`)];
 
@@ -118,6 +131,11 @@ class RedisRecords implements RecordTable {
     const range = [this.#keyOf(log), `${from}`, '+', 'COUNT', `${countMax}`];
     const entries = await this.#redis.command<[Buffer, Buffer[]][]>('XRANGE', ...range);
     return entries.map(([id, [, bytes]]) => ({ number: numberOf(id), bytes }));
+  }
+
+  countFitting(log: string, from: number, countMax: number, bytesMax: number): Promise<number> {
+    const bounds = [from, countMax, bytesMax].map(String);
+    return this.#redis.command('EVAL', fittingScript, '1', this.#keyOf(log), ...bounds);
   }
 
   async commit({ expected, head, added, removed, isReserved }: TableCommit): Promise<boolean> {

@@ -17,6 +17,16 @@ export function readOnlyError(): RemoteError {
   return new RemoteError('down', 'the server is read-only, or a replica');
 }
 
+/** How many of the first rows fit into `bytesMax` together. */
+export function countFitting(rows: readonly { readonly size: number }[], bytesMax: number): number {
+  let bytes = 0;
+  for (const [at, { size }] of rows.entries()) {
+    bytes += size;
+    if (bytes > bytesMax) return at;
+  }
+  return rows.length;
+}
+
 /** Describes a setting that lacks all of its safe values; returns nothing for a safe one. */
 export function riskOf(setting: string, value: string | undefined, safe: string[]): string[] {
   if (value !== undefined && safe.includes(value)) return [];

@@ -12,7 +12,7 @@ import { sleep } from '@godwit/runtime';
 import { EngineError } from '@godwit/storage';
 import type { RecordRange, RecordTable, TableRecord } from '@godwit/storage/adapter';
 import { StaleCopyError } from '../replicated/file-log-reader.ts';
-import type { Logs, ReplicatedLog } from '../replicated/replicated-log.ts';
+import type { LogRecord, Logs, ReplicatedLog } from '../replicated/replicated-log.ts';
 import type { DatabaseConnection, DatabaseError } from './database-connection.ts';
 import { type Head, headText, noHead, parseHead } from './head.ts';
 import { RecentCommits } from './recent-commits.ts';
@@ -22,6 +22,9 @@ const RECORD_BYTES_MAX = 128 * 1024;
 /** Upper bounds on the records of one call, which keep its memory and its time small. */
 const COMMIT_RECORDS_MAX = 8;
 const READ_RECORDS_MAX = 128;
+/** Upper bounds on a read of small records, which would otherwise cost a round trip for a few kilobytes. */
+const SMALL_READ_RECORDS_MAX = 4_096;
+const SMALL_READ_BYTES_MAX = 1024 ** 2;
 const TRIM_RECORDS_MAX = 1_000;
 const RETRY_MS = 200;
 
@@ -82,8 +85,7 @@ export class DatabaseLogs implements Logs {
   }
 
   #logOf(log: string): ReplicatedLog {
-    const read: ReplicatedLog['read'] = from =>
-      this.#call(table => table.read(log, from, READ_RECORDS_MAX));
+    const read: ReplicatedLog['read'] = from => this.#call(table => readBatch(table, log, from));
     return {
       recordBytesMax: RECORD_BYTES_MAX,
       create: async () => {},
@@ -172,6 +174,16 @@ export class DatabaseLogs implements Logs {
       await sleep(this.#database.clock, RETRY_MS);
     }
   }
+}
+
+/** A full batch of small records is extended by those that fit into one more read. */
+async function readBatch(table: RecordTable, log: string, from: number): Promise<LogRecord[]> {
+  const records = await table.read(log, from, READ_RECORDS_MAX);
+  const bytes = records.reduce((sum, record) => sum + record.bytes.length, 0);
+  if (records.length < READ_RECORDS_MAX || 4 * bytes > SMALL_READ_BYTES_MAX) return records;
+  const next = records.at(-1)!.number + 1;
+  const count = await table.countFitting(log, next, SMALL_READ_RECORDS_MAX, SMALL_READ_BYTES_MAX);
+  return count === 0 ? records : records.concat(await table.read(log, next, count));
 }
 
 function overtakenError(): EngineError {

@@ -50,6 +50,8 @@ export interface RecordTable {
   /** The numbers of a log's first and last record; zeros for an empty log. */
   ends(log: string): Promise<[first: number, last: number]>;
   read(log: string, from: number, countMax: number): Promise<Omit<TableRecord, 'log'>[]>;
+  /** How many records from `from` on fit into `bytesMax` together. It downloads none of them. */
+  countFitting(log: string, from: number, countMax: number, bytesMax: number): Promise<number>;
   /**
    * Makes all changes or none. The server needs no further word from the client once it has begun.
    * @returns whether the note `head` now has the new text, possibly from an earlier attempt
