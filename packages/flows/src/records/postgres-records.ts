@@ -11,15 +11,15 @@ import { countFitting, type OpenTable, readOnlyError, riskOf } from './table-opt
 const missingTable = '42P01';
 
 /** Two brokers may create the table at once. The second then meets one of the first one's names. */
-const createTable = `do $$ begin
-  if to_regclass('godwit_records') is null then
-    create table godwit_records (name text collate "C", log text collate "C", number bigint,
+const createTable = (table: string): string => `do $$ begin
+  if to_regclass('${table}') is null then
+    create table ${table} (name text collate "C", log text collate "C", number bigint,
       bytes bytea not null, primary key (name, log, number))
       with (autovacuum_vacuum_scale_factor = 0.02);
   end if;
 exception when duplicate_table or duplicate_object or unique_violation then null; end $$`;
 
-export const openTable: OpenTable = (remote, { name, timeoutMs, needsPrimary }) =>
+export const openTable: OpenTable = (remote, { name, schema, timeoutMs, needsPrimary }) =>
   connectPostgres(remote, { purpose: 'storage' }, async (client, socket) => {
     client.on('error', () => socket.destroy());
     const prepare = async (): Promise<void> => {
@@ -30,7 +30,7 @@ export const openTable: OpenTable = (remote, { name, timeoutMs, needsPrimary }) 
     await guarded(socket, prepare(), timeoutMs).catch(error =>
       Promise.reject(postgresError(error)),
     );
-    return new PostgresRecords(client, name, () => {
+    return new PostgresRecords(client, name, schema, () => {
       client.end().catch(() => {});
       socket.destroy();
     });
@@ -40,10 +40,15 @@ class PostgresRecords implements RecordTable {
   readonly close: () => void;
   readonly #client: Client;
   readonly #name: string;
+  readonly #schema: string | undefined;
+  /** The table's name in SQL. */
+  readonly #table: string;
 
-  constructor(client: Client, name: string, close: () => void) {
+  constructor(client: Client, name: string, schema: string | undefined, close: () => void) {
     this.#client = client;
     this.#name = name;
+    this.#schema = schema;
+    this.#table = schema === undefined ? 'godwit_records' : `"${schema}".godwit_records`;
     this.close = close;
   }
 
@@ -51,7 +56,7 @@ class PostgresRecords implements RecordTable {
     const [{ fsync, commit, persistence, serverId }] = await this.#rows<Record<string, string>>(
       `select current_setting('fsync') as fsync, current_setting('synchronous_commit') as commit,
         pg_postmaster_start_time()::text as "serverId",
-        (select relpersistence from pg_class where oid = to_regclass('godwit_records')) as persistence`,
+        (select relpersistence from pg_class where oid = to_regclass('${this.#table}')) as persistence`,
     );
     const risks = [
       ...riskOf('fsync', fsync, ['on']),
@@ -70,7 +75,7 @@ class PostgresRecords implements RecordTable {
 
   async setNote(name: string, text: string): Promise<void> {
     await this.#rows(
-      `insert into godwit_records values ($1, $2, 0, $3)
+      `insert into ${this.#table} values ($1, $2, 0, $3)
         on conflict (name, log, number) do update set bytes = excluded.bytes`,
       [this.#name, `~${name}`, Buffer.from(text)],
     );
@@ -78,7 +83,7 @@ class PostgresRecords implements RecordTable {
 
   async ends(log: string): Promise<[number, number]> {
     const [ends] = await this.#rows<{ min: string; max: string }>(
-      'select min(number), max(number) from godwit_records where name = $1 and log = $2',
+      `select min(number), max(number) from ${this.#table} where name = $1 and log = $2`,
       [this.#name, log],
     );
     return [Number(ends?.min ?? 0), Number(ends?.max ?? 0)];
@@ -86,7 +91,7 @@ class PostgresRecords implements RecordTable {
 
   async read(log: string, from: number, countMax: number): ReturnType<RecordTable['read']> {
     const rows = await this.#rows<{ number: string; bytes: Buffer }>(
-      `select number, bytes from godwit_records where name = $1 and log = $2 and number >= $3
+      `select number, bytes from ${this.#table} where name = $1 and log = $2 and number >= $3
         order by number limit ${countMax}`,
       [this.#name, log, from],
     );
@@ -100,7 +105,7 @@ class PostgresRecords implements RecordTable {
     bytesMax: number,
   ): Promise<number> {
     const rows = await this.#rows<{ size: number }>(
-      `select octet_length(bytes) as size from godwit_records
+      `select octet_length(bytes) as size from ${this.#table}
         where name = $1 and log = $2 and number >= $3 order by number limit ${countMax}`,
       [this.#name, log, from],
     );
@@ -109,9 +114,9 @@ class PostgresRecords implements RecordTable {
 
   async commit({ expected, head, added, removed }: TableCommit): Promise<boolean> {
     if (expected === '') {
-      await this.#rows(createTable);
+      await this.#rows(createTable(this.#table));
       await this.#rows(
-        `insert into godwit_records values ($1, '~head', 0, '') on conflict do nothing`,
+        `insert into ${this.#table} values ($1, '~head', 0, '') on conflict do nothing`,
         [this.#name],
       );
     }
@@ -123,14 +128,14 @@ class PostgresRecords implements RecordTable {
         !removed.some(range => range.log === log && number >= range.first && number < range.end),
     );
     const steps = [
-      `update godwit_records set bytes = $3
+      `update ${this.#table} set bytes = $3
         where name = $1 and log = '~head' and number = 0 and bytes = $2 returning 1`,
       ...lasting.map(
         ({ log, number, bytes }) =>
-          `insert into godwit_records select $1, ${bind(log)}, ${bind(number)}, ${bind(bytes)} from step0`,
+          `insert into ${this.#table} select $1, ${bind(log)}, ${bind(number)}, ${bind(bytes)} from step0`,
       ),
       ...removed.map(
-        ({ log, first, end }) => `delete from godwit_records using step0
+        ({ log, first, end }) => `delete from ${this.#table} using step0
           where name = $1 and log = ${bind(log)} and number >= ${bind(first)} and number < ${bind(end)}`,
       ),
     ];

@@ -6,6 +6,8 @@ import { RemoteError } from '../remotes/remote-error.ts';
 interface TableOptions {
   /** Tells the installations in one database apart. */
   readonly name: string;
+  /** PostgreSQL: the table's schema. Default: the user's search path. */
+  readonly schema?: string | undefined;
   /** Time limit for the handshake with one server. */
   readonly timeoutMs: number;
   readonly needsPrimary: boolean;

@@ -17,6 +17,11 @@ export function addressOf(url: URL, defaultPort: number): { host: string; port: 
   return { host: url.hostname.replace(/^\[|\]$/g, ''), port: Number(url.port || defaultPort) };
 }
 
+/** The path of a Unix socket, if a URL's host is one. PostgreSQL's URLs name the socket's folder. */
+export function socketPathOf(host: string): string | undefined {
+  return /^%2F/i.test(host) ? decodeURIComponent(host) : undefined;
+}
+
 /** The name of a flow at a remote. It differs between brokers, so they can share the remote. */
 export function flowId(flow: FlowContext): string {
   return `godwit-${flow.name}-${flow.brokerId}`;

@@ -2,7 +2,7 @@
 import type { EventEmitter } from 'node:events';
 import { isIP } from 'node:net';
 import { createClient, createCluster, RESP_TYPES } from '@redis/client';
-import { addressOf, securedUrl } from '../connecting.ts';
+import { addressOf, securedUrl, socketPathOf } from '../connecting.ts';
 import type { FlowContext, RemoteConfig } from '../remote.ts';
 import { RemoteError, toRemoteError } from '../remote-error.ts';
 import { connectAndWatch, limited, portProbe } from '../several-servers.ts';
@@ -194,10 +194,11 @@ function connect(
   abandoned: AbortSignal,
 ): Promise<RedisConnection> {
   const { socket, ...options } = optionsOf(remote, url, address.host);
+  const path = socketPathOf(address.host);
   const client = createClient({
     ...options,
     ...protocol,
-    socket: { ...socket, ...address },
+    socket: { ...socket, ...(path === undefined ? address : { path }) },
     database,
   });
   return open(client, address, flow, abandoned, args => client.sendCommand(args, asBytes));

@@ -1,7 +1,7 @@
 /** Makes a connection to MySQL or MariaDB as a remote's URL and keys describe it. */
 import { connect, type Socket } from 'node:net';
 import { type Connection, createConnection, type QueryError } from 'mysql2';
-import { addressOf } from '../connecting.ts';
+import { addressOf, socketPathOf } from '../connecting.ts';
 import type { FlowContext, RemoteConfig } from '../remote.ts';
 import { RemoteError, toRemoteError, withCaAdvice } from '../remote-error.ts';
 import { connectAndWatch } from '../several-servers.ts';
@@ -24,14 +24,16 @@ export function connectMysql<T>(
       (tls, checksName) => {
         const options = {
           ...addressOf(url, 3306),
+          socketPath: socketPathOf(url.hostname),
           user: remote.username,
           password: remote.password,
           database: decodeURIComponent(url.pathname.slice(1)),
           ssl: tls === null ? undefined : { ...tls, verifyIdentity: checksName },
         };
-        const socket = connect({ host: options.host, port: options.port, noDelay: true });
+        const { host, port, socketPath } = options;
+        const socket = socketPath ? connect(socketPath) : connect({ host, port, noDelay: true });
         // The library names no host to TLS for an IP address, and Node would then verify "localhost".
-        Object.assign(socket, { _host: options.host });
+        Object.assign(socket, { _host: host });
         const connection = createConnection({
           ...options,
           stream: socket,

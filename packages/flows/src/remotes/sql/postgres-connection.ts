@@ -1,12 +1,15 @@
 /** Makes a connection to PostgreSQL as a remote's URL and keys describe it. */
 import { Socket } from 'node:net';
 import { Client, type ClientConfig, DatabaseError } from 'pg';
-import { addressOf } from '../connecting.ts';
+import { addressOf, socketPathOf } from '../connecting.ts';
 import { silenceMsMax } from '../link-speed.ts';
 import type { FlowContext, RemoteConfig } from '../remote.ts';
 import { RemoteError, toRemoteError } from '../remote-error.ts';
 import { connectAndWatch, portProbe } from '../several-servers.ts';
 import { connectBySslMode } from './ssl-mode.ts';
+
+/** How PostgreSQL from 14 on, its older versions, and PgBouncer refuse a connection without TLS. */
+const demandsTls = /no encryption$|SSL off$|^SSL required/;
 
 /**
  * Tries the remote's servers until `open` succeeds.
@@ -23,7 +26,8 @@ export function connectPostgres<T>(
     const address = addressOf(url, 5432);
     const binding = url.searchParams.get('channel_binding') ?? 'disable';
     const config: ClientConfig = {
-      ...address,
+      host: socketPathOf(address.host) ?? address.host,
+      port: address.port,
       user: remote.username,
       password: async () => {
         if (remote.password) return remote.password;
@@ -63,7 +67,10 @@ export function postgresError(error: unknown): RemoteError {
   if (!(error instanceof DatabaseError)) return toRemoteError(error);
   const { code = '', message } = error;
   const kind = /^(0A|28|3D|3F|42)/.test(code) ? 'failed' : 'down';
-  return Object.assign(new RemoteError(kind, `${message} (${code})`), { sqlState: code });
+  const hint = demandsTls.test(message)
+    ? '; if the server demands TLS, add sslmode=require to the URL'
+    : '';
+  return Object.assign(new RemoteError(kind, `${message} (${code})${hint}`), { sqlState: code });
 }
 
 /** The library only prefers channel binding. This ends any other login before a password is sent. */

@@ -1,5 +1,5 @@
 /** Decides whether a connection to a database uses TLS, and what it verifies. */
-import { hasTlsFiles } from '../connecting.ts';
+import { hasTlsFiles, socketPathOf } from '../connecting.ts';
 import type { RemoteConfig } from '../remote.ts';
 import { type SslMode, sslModeOf } from './sql-options.ts';
 
@@ -18,7 +18,8 @@ export async function connectBySslMode<T>(
   ) => Promise<T>,
   lacksTls: (error: Error) => boolean,
 ): Promise<T> {
-  const asked = sslModeOf(url) ?? defaultMode;
+  // Like the databases' own clients, this ignores the mode on a Unix socket.
+  const asked = socketPathOf(url.hostname) ? 'disable' : (sslModeOf(url) ?? defaultMode);
   const mode = hasTlsFiles(remote) ? 'verify-full' : asked;
   // Anybody can get a certificate from a public authority, so only an own `ca` replaces the name.
   const checksName = mode !== 'prefer' && !(asked === 'verify-ca' && remote.tls?.ca !== undefined);

@@ -6,7 +6,7 @@ type Fault = [key: string, message: string];
 
 /** Returns each faulty key with its fault. No message repeats a URL, which may hold a password. */
 export async function databaseFaults(config: Config): Promise<Fault[]> {
-  const { dataDir = '', url, cert, key } = config.storage;
+  const { dataDir = '', url, ca, cert, key } = config.storage;
   const faults: Fault[] = [];
   if (/^\s*[a-z][a-z\d+]+:\/\//i.test(dataDir))
     faults.push(['storage.dataDir', 'is a URL, not a folder; for a database, set storage.url']);
@@ -27,7 +27,7 @@ export async function databaseFaults(config: Config): Promise<Fault[]> {
       cert ? ['storage.cert', 'needs storage.key'] : ['storage.key', 'needs storage.cert'],
     );
   try {
-    (await import('@godwit/flows/records')).databaseAddress({ url });
+    (await import('@godwit/flows/records')).databaseAddress({ url, ca });
   } catch (error) {
     faults.push(['storage.url', `is invalid: ${(error as Error).message}`]);
   }
