@@ -46,9 +46,9 @@ class MysqlRecords implements RecordTable {
 
   async prepare(needsPrimary: boolean): Promise<void> {
     await this.#rows(prepareSession);
-    const [{ isReadOnly }] = await this.#rows<{ isReadOnly: unknown }>(
-      'select @@read_only + @@innodb_read_only > 0 as isReadOnly',
-    );
+    const [flags] = await this.#rows<object>('select @@read_only, @@innodb_read_only');
+    // From MariaDB 12 on, read_only is a word: OFF, ON, NO_LOCK or NO_LOCK_NO_ADMIN.
+    const isReadOnly = Object.values(flags).some(flag => !/^(0|OFF)$/i.test(String(flag)));
     if (needsPrimary && isReadOnly) throw readOnlyError();
   }
 
