@@ -41,7 +41,7 @@ export async function checkDatabases(config: Config, client?: Client): Promise<b
 
 /**
  * @returns false if the database of `storage.url` is out of reach, which is only a warning
- * @throws ConfigError if it refuses the login, or could lose acknowledged messages
+ * @throws ConfigError if it refuses the login or a right, or could lose acknowledged messages
  */
 export async function checkStorage({ storage }: Config): Promise<boolean> {
   if (storage.url === undefined) return true;

@@ -70,6 +70,20 @@ class MysqlRecords implements RecordTable {
     return { risks, roomBytes: Infinity, serverId: String(serverId) };
   }
 
+  /** The server checks the rights of a statement when it prepares it. */
+  async checkRights(): Promise<void> {
+    const statements = [
+      `insert into godwit_records values ('', '', 0, '')`,
+      `update godwit_records set bytes = '' where false`,
+      'delete from godwit_records where false',
+    ];
+    if (!(await this.#hasTable())) statements.unshift(createTable);
+    for (const statement of statements)
+      await this.#rows(
+        `set @text = convert(${literal(statement)} using utf8mb4); prepare rights from @text`,
+      );
+  }
+
   async note(name: string): Promise<string> {
     const [record] = await this.read(`~${name}`, 0, 1);
     return String(record?.bytes ?? '');
@@ -134,9 +148,12 @@ class MysqlRecords implements RecordTable {
 
   /** Creates the table only if it is missing, because the user may lack the right to. */
   async #begin(): Promise<void> {
-    const found = await this.#rows('select count(*) from godwit_records where false');
-    if (found.length === 0) await this.#rows(createTable);
+    if (!(await this.#hasTable())) await this.#rows(createTable);
     await this.#rows(`insert ignore into godwit_records values (${this.#name}, '~head', 0, x'')`);
+  }
+
+  async #hasTable(): Promise<boolean> {
+    return (await this.#rows('select count(*) from godwit_records where false')).length > 0;
   }
 
   #inLog(log: string): string {

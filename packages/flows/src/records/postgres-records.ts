@@ -4,6 +4,7 @@
  */
 import type { RecordTable, TableCommit, TableState } from '@godwit/storage/adapter';
 import type { Client } from 'pg';
+import { RemoteError } from '../remotes/remote-error.ts';
 import { connectPostgres, postgresError } from '../remotes/sql/postgres-connection.ts';
 import { guarded } from '../remotes/waiting.ts';
 import { countFitting, type OpenTable, readOnlyError, riskOf } from './table-options.ts';
@@ -66,6 +67,27 @@ class PostgresRecords implements RecordTable {
       ]),
     ];
     return { risks, roomBytes: Infinity, serverId };
+  }
+
+  async checkRights(): Promise<void> {
+    const [{ table, schema, mayCreate, lacking }] = await this.#rows<Record<string, unknown>>(
+      `select to_regclass($1)::text as table, nspname as schema, has_schema_privilege(oid, 'create') as "mayCreate",
+        (select string_agg(one, ', ') from unnest(array['select', 'insert', 'update', 'delete']) as one
+          where not has_table_privilege(to_regclass($1), one)) as lacking
+        from (select) as anyway left join pg_namespace on nspname = coalesce($2, current_schema())`,
+      [this.#table, this.#schema],
+    );
+    if (table === null ? mayCreate : lacking === null) return;
+    if (table !== null)
+      throw new RemoteError(
+        'failed',
+        `the user lacks rights; run "grant ${lacking} on ${table} to USER"`,
+      );
+    const advice =
+      schema === null
+        ? `create the schema ${this.#schema ?? 'public'}, and grant the user usage and create on it`
+        : `run "grant create on schema ${schema} to USER"`;
+    throw new RemoteError('failed', `the user cannot create the table godwit_records; ${advice}`);
   }
 
   async note(name: string): Promise<string> {

@@ -44,6 +44,8 @@ export interface TableState {
  */
 export interface RecordTable {
   inspect(): Promise<TableState>;
+  /** Rejects if the user cannot write the table, or cannot create it while it is missing. Changes nothing. */
+  checkRights?(): Promise<void>;
   /** Resolves with an empty text if the note does not exist. */
   note(name: 'head' | 'standby'): Promise<string>;
   setNote(name: 'standby', text: string): Promise<void>;

@@ -50,10 +50,14 @@ export async function fillDatabase<T>(
   return result;
 }
 
-/** Connects as a broker would. Rejects with an error that names the database. */
+/** Connects as a broker would, and checks the user's rights. Rejects with an error that names the database. */
 export async function checkDatabase(settings: DatabaseSettings): Promise<void> {
   using database = openDatabase(settings, 'write');
   await naming(database, hasDatabaseData(database.connection));
+  await naming(
+    database,
+    database.connection.call(async table => table.checkRights?.()),
+  );
 }
 
 async function download({ connection }: Database, folder: string): Promise<void> {
