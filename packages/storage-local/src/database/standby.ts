@@ -119,11 +119,15 @@ export class Standby {
     const following = await this.#follow(head, signal);
     const isReleased = following.home.record.phase === 'released';
     if (isReleased && !wasOwn) this.#hasPartner = false;
-    if (wasOwn || isReleased || isSilent) {
-      // The release may be newer than `head`. That claim would be refused, and the cache built anew.
-      const { revision } = await following.logs.readHead();
-      return revision === head.revision ? this.#claim(following, signal) : null;
+    // The cache may have records from after `head`, whose loss must be noticed too.
+    const latest = await following.logs.readHead();
+    if (latest.writer === head.writer && latest.revision > head.revision) {
+      this.#known = { head: latest, isOwn: wasOwn };
+      await this.#options.cache.remember(this.#known);
     }
+    // The release may be newer than `head`. That claim would be refused, and the cache built anew.
+    if (wasOwn || isReleased || isSilent)
+      return latest.revision === head.revision ? this.#claim(following, signal) : null;
     const { superblock, dataId } = following.home.record;
     // A new installation has no files until its first broker has written the superblock.
     if (superblock !== '') await onStandingBy?.({ copy: following.copy, dataId });
