@@ -2,9 +2,9 @@
 import { deepEqual, equal, notEqual } from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { systemClock } from '@godwit/runtime';
-import type { RecordTable, TableRecord } from '@godwit/storage/adapter';
 import { VirtualClock } from '@godwit/testkit';
 import { Fixture } from '@godwit/testkit/fixture';
+import { MemoryDatabase } from '../testing/memory-database.ts';
 import { CacheFolder } from './cache-folder.ts';
 import { DatabaseConnection } from './database-connection.ts';
 import type { DatabaseTerm } from './database-term.ts';
@@ -13,26 +13,7 @@ import { Standby } from './standby.ts';
 function world(t: TestContext) {
   const fixture = new Fixture(t);
   const clock = new VirtualClock();
-  const data = { head: '', standby: '', records: [] as readonly TableRecord[] };
-  const recordsOf = (log: string) => data.records.filter(one => one.log === log);
-  const table: RecordTable = {
-    inspect: async () => ({ risks: [], roomBytes: Number.POSITIVE_INFINITY }),
-    note: async name => data[name],
-    setNote: async (name, text) => void Object.assign(data, { [name]: text }),
-    ends: async log => [recordsOf(log)[0]?.number ?? 0, recordsOf(log).at(-1)?.number ?? 0],
-    read: async (log, from, countMax) =>
-      recordsOf(log)
-        .filter(({ number }) => number >= from)
-        .slice(0, countMax),
-    async commit({ expected, head, added, removed }) {
-      if (data.head !== expected) return data.head === head;
-      const isKept = ({ log, number }: TableRecord): boolean =>
-        !removed.some(one => one.log === log && number >= one.first && number < one.end);
-      Object.assign(data, { head, records: [...data.records, ...added].filter(isKept) });
-      return true;
-    },
-    close() {},
-  };
+  const data = new MemoryDatabase(clock);
   const losses: string[] = [];
 
   /** Lets virtual time and the real files go on until `work` is done. */
@@ -49,7 +30,7 @@ function world(t: TestContext) {
     const cache = new CacheFolder(fixture.path(name), 'memory');
     fixture.defer(() => cache.close());
     const standby = new Standby({
-      database: new DatabaseConnection({ clock, acceptsLoss: false, connect: async () => table }),
+      database: new DatabaseConnection({ clock, acceptsLoss: false, connect: () => data.connect() }),
       cache,
       aloneMsMax: 3_600_000,
       onFault(error) {
@@ -77,9 +58,9 @@ test('a database that has gone back is reported, and its data gets one new id', 
   const { data, losses, broker } = world(t);
   const serve = broker('first');
   const id = await serve();
-  const dump = { ...data };
+  const dump = [...data.states];
   await serve();
-  Object.assign(data, dump);
+  data.states = dump;
   const newId = await serve();
   notEqual(newId, id);
   equal(await serve(), newId);
