@@ -65,6 +65,7 @@ export const stages: readonly Stage[] = [
 export const longFiles: readonly string[] = [
   'test/integration/operate/sixty-days.test.ts',
   'test/system/client/test-runners.test.ts',
+  'test/system/databases/failovers.test.ts',
   'test/system/databases/ledger.test.ts',
   'test/system/install/client-on-a-phone.test.ts',
   'test/system/install/client-projects.test.ts',
