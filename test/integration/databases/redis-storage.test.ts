@@ -44,6 +44,31 @@ describe('what only Redis does', { skip, concurrency: true }, () => {
     await until(() => publish().then(code => code === 0));
   });
 
+  test('a cache beside the broker is evicted, and then the limit holds', async t => {
+    const redis = await redisDatabase();
+    const site = new DatabaseSite(t, redis);
+    site.own(redis);
+    await redis.cli('CONFIG', 'SET', 'maxmemory', '48mb', 'maxmemory-policy', 'volatile-lru');
+    const fill = `for n = 1, 480 do redis.call('SET', 'page:' .. n, string.rep('x', 100000), 'EX', 9999) end`;
+    await redis.cli('EVAL', fill, '0');
+    const broker = await site.start();
+    await site.subscribe(broker);
+    const client = await site.connect(broker, { protocolVersion: 5 });
+    const publish = () => client.publishAsync('queued/a', randomBytes(500_000), { qos: 1 });
+    const full = broker.says(/storage is full .*the database of storage.url/).then(() => null);
+    while ((await Promise.race([publish().catch(() => null), full])) !== null);
+    const storedMb = (await redis.bytesOf(site.name)) / 1024 ** 2;
+    assert.ok(storedMb > 40 && storedMb < 48 + 24, `${storedMb} MB are stored`);
+  });
+
+  test('a self-signed certificate is accepted only by choice', async t => {
+    const redis = await redisDatabase();
+    const site = new DatabaseSite(t, { url: redis.tlsUrl });
+    site.own(redis);
+    await assert.rejects(site.start(), /self.signed.*storage\.ca.*ssl_cert_reqs=none/);
+    await site.subscribe(await site.start([`storage.url=${site.url}&ssl_cert_reqs=none`]));
+  });
+
   test('a failover to a lagging replica loses nothing', async t => {
     const [primary, replica] = await Promise.all([redisDatabase(), redisDatabase()]);
     const site = new DatabaseSite(t, { url: `${replica.url},${new URL(primary.url).host}` });

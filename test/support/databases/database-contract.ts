@@ -95,6 +95,35 @@ const records: Checks = {
     );
   },
 
+  async 'one commit may begin a log, add to it, and remove what it has added'(site) {
+    const connection = connectionTo(site);
+    const added = [1, 2, 3].map(number => ({ log: 'a', number, bytes: Uint8Array.of(number) }));
+    const removed = [{ log: 'a', first: 1, end: 3 }];
+    const commit = { expected: '', head: 'one', added, removed, isReserved: false };
+    assert.equal(await connection.call(table => table.commit(commit)), true);
+    assert.deepEqual(await connection.call(table => table.ends('a')), [3, 3]);
+  },
+
+  async 'a read takes many small records, but few large ones'(site) {
+    const connection = connectionTo(site);
+    const added = Array.from({ length: 240 }, (_, at) => ({
+      log: 'files-a',
+      number: at + 1,
+      bytes: Buffer.alloc(at < 200 ? 100 : 30_000),
+    }));
+    const commit = { expected: '', head: 'one', added, removed: [], isReserved: false };
+    await connection.call(table => table.commit(commit));
+    const batch = await new DatabaseLogs(connection).of('a').read(1);
+    // After the first 128 records, 72 small and 34 large ones fit into a megabyte.
+    assert.deepEqual(
+      batch.map(({ number }) => number),
+      added.slice(0, 234).map(({ number }) => number),
+    );
+    const fitting = (from: number) =>
+      connection.call(table => table.countFitting('files-a', from, 50, 10 * mib));
+    assert.deepEqual([await fitting(1), await fitting(209), await fitting(241)], [50, 32, 0]);
+  },
+
   async 'after a step back in time, a writer adds to no log, not even an unchanged one'(
     site,
     database,
@@ -132,6 +161,14 @@ const storing: Checks = {
     const retained = new Promise(resolve => reader.once('message', (_, bytes) => resolve(bytes)));
     await reader.subscribeAsync('state');
     assert.ok(large.equals((await retained) as Buffer));
+  },
+
+  async 'a broker connects through a Unix socket'(site, database) {
+    const broker = await site.start([`storage.url=${database.socketUrl}&name=${site.name}`]);
+    await site.subscribe(broker);
+    await site.queue(broker, 'local');
+    await broker.close();
+    assert.deepEqual(await site.drain(await site.start()), ['local']);
   },
 
   async 'a broker goes on when its cache is deleted'(site) {
@@ -211,6 +248,42 @@ const standingBy: Checks = {
     assert.deepEqual(await site.drain(standby), ['one']);
     assert.match(await ask(standby, '/readyz'), /^200/);
     assert.doesNotMatch(standby.said(), /error/i);
+  },
+
+  async 'the status, a metric and an alarm show that the standby is gone'(site) {
+    const active = await site.start();
+    const shows = async (state: string, metric: number, hasAlarm: boolean): Promise<void> => {
+      assert.match(await ask(active, '/api/v1/status'), new RegExp(`"standby":"${state}"`));
+      assert.match(
+        await ask(active, '/metrics'),
+        new RegExp(`^godwit_standby_present ${metric}$`, 'm'),
+      );
+      assert.equal((await ask(active, '/api/v1/alarms')).includes('standby-gone'), hasAlarm);
+    };
+    await shows('none', 0, false);
+    const standby = await site.start();
+    await eventually(() => shows('present', 1, false));
+    await standby.close();
+    await eventually(() => shows('gone', 0, true));
+    await site.start();
+    await eventually(() => shows('present', 1, false));
+  },
+
+  async 'a standby preloads again when another broker has taken over'(site) {
+    const old = await site.start();
+    await site.subscribe(old);
+    await site.queue(old, 'one');
+    const fresh = [await site.start(), await site.start()];
+    await old.close();
+    const active = await until(() => fresh.find(({ urls }) => urls.length > 0));
+    const standby = fresh.find(one => one !== active)!;
+    await standby.says(/standing by.*standing by/s);
+    assert.doesNotMatch(standby.said(), /takes longer/);
+    await active.close();
+    await standby.says(/is the active one/);
+    // A preload gives up if a file vanishes just as it is opened, which a stop can cause.
+    assert.match(standby.said(), /standing by.*standing by.*(isPreloaded=true|cannot preload)/s);
+    assert.deepEqual(await site.drain(standby), ['one']);
   },
 
   async 'a standby has the sessions in memory, with each later change'(site) {
@@ -392,6 +465,21 @@ const maintenance: Checks = {
 };
 
 const serverFaults: Checks = {
+  async 'config check names the rights that the user lacks'(site, database) {
+    if (database.addGuest === undefined) return;
+    const guest = await database.addGuest();
+    const check = (url: string) =>
+      site.godwit('config', 'check', site.write('godwit.toml', `storage.url = "${url}"`)).finish();
+    await (await site.start()).close();
+    await assert.rejects(check(guest), /insert/i);
+    await check(site.url);
+    await database.drop();
+    await assert.rejects(check(guest), /create.*godwit_records/i);
+    await check(site.url);
+    await assert.rejects(database.drop(), /godwit_records/);
+    await (await site.start()).close();
+  },
+
   async 'a server that can lose writes is refused, unless the URL accepts that'(site, database) {
     for (const [setting, setUnsafe] of Object.entries(database.risks)) {
       await setUnsafe(true);

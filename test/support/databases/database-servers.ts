@@ -1,6 +1,7 @@
 /** Real, durable database servers, with the faults and the maintenance that a broker's data meets there. */
+import { dirname } from 'node:path';
 import { startMariadb } from '../remotes/mariadb.ts';
-import { startPostgres } from '../remotes/postgres.ts';
+import { type Postgres, startPostgres } from '../remotes/postgres.ts';
 import { startRedis } from '../remotes/redis.ts';
 import type { ServerProcess } from '../remotes/server-process.ts';
 import { password } from '../remotes/test-remote.ts';
@@ -10,11 +11,15 @@ export interface TestDatabase extends AsyncDisposable {
   readonly url: string;
   /** Like `url`, for a connection that the authority in `caFile` secures. */
   readonly tlsUrl: string;
+  /** Like `url`, through a Unix socket. It has an option. */
+  readonly socketUrl: string;
   readonly caFile: string;
   readonly server: ServerProcess;
   /** The settings that lose confirmed writes, each with a switch for its unsafe value. */
   readonly risks: Readonly<Record<string, (isUnsafe: boolean) => Promise<unknown>>>;
   setReadOnly(isReadOnly: boolean): Promise<unknown>;
+  /** SQL: adds a user who may only read. @returns the URL for that user */
+  addGuest?(): Promise<string>;
   /** Removes the table, or all keys. */
   drop(): Promise<unknown>;
   /** Replaces the records of the installation `to` with those of `from`, at one instant. */
@@ -40,6 +45,7 @@ export async function redisDatabase(): Promise<
   return {
     url: redis.url.replace('//', `//:${password}@`),
     tlsUrl: redis.tlsUrl.replace('//', `//:${password}@`),
+    socketUrl: `unix://:${password}@${redis.socket}?db=0`,
     caFile: redis.certificate.certFile,
     server,
     cli,
@@ -58,7 +64,9 @@ export async function redisDatabase(): Promise<
 }
 
 /** @param parent holds the server's folder */
-export async function postgresDatabase(parent?: string): Promise<TestDatabase> {
+export async function postgresDatabase(
+  parent?: string,
+): Promise<TestDatabase & Pick<Postgres, 'sql'>> {
   const postgres = await startPostgres('on', '127.0.0.1', true, parent);
   const { sql } = postgres;
   const set = async (name: string, value: string): Promise<void> => {
@@ -68,6 +76,12 @@ export async function postgresDatabase(parent?: string): Promise<TestDatabase> {
   };
   return {
     ...sqlDatabase(postgres, 'lock table godwit_records;'),
+    sql,
+    socketUrl: `postgres://godwit@/plant?host=${dirname(postgres.certificate.certFile)}&port=${postgres.port}`,
+    async addGuest() {
+      await sql(`create user guest password '${password}' in role pg_read_all_data`);
+      return postgres.url.replace('//', `//guest:${password}@`);
+    },
     risks: {
       fsync: isUnsafe => set('fsync', isUnsafe ? 'off' : 'on'),
       synchronous_commit: isUnsafe => set('synchronous_commit', isUnsafe ? 'off' : 'on'),
@@ -88,6 +102,11 @@ export async function mariaDatabase(isMysql = false, parent?: string): Promise<T
   const { sql } = maria;
   return {
     ...sqlDatabase(maria, ''),
+    socketUrl: `mysql://godwit:${password}@localhost/plant?socket=${dirname(maria.certificate.certFile)}/socket`,
+    async addGuest() {
+      await sql(`create user guest identified by '${password}'; grant select on plant.* to guest`);
+      return maria.url.replace('//', `//guest:${password}@`);
+    },
     risks: {
       innodb_flush_log_at_trx_commit: isUnsafe =>
         sql(`set global innodb_flush_log_at_trx_commit = ${isUnsafe ? 2 : 1}`),
@@ -101,7 +120,7 @@ export async function mariaDatabase(isMysql = false, parent?: string): Promise<T
 function sqlDatabase(
   started: Awaited<ReturnType<typeof startPostgres | typeof startMariadb>>,
   lock: string,
-): Omit<TestDatabase, 'risks' | 'setReadOnly'> {
+): Omit<TestDatabase, 'risks' | 'setReadOnly' | 'socketUrl'> {
   const { sql, server, certificate } = started;
   const url = started.url.replace('//', `//godwit:${password}@`);
   return {

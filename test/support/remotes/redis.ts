@@ -50,6 +50,7 @@ export function startRedis(more: Record<string, string | number> = {}) {
       bind: '127.0.0.1',
       port,
       dir: folder,
+      unixsocket: join(folder, 'socket'),
       requirepass: password,
       appendonly: 'yes',
       appendfsync: 'no',
@@ -67,6 +68,7 @@ export function startRedis(more: Record<string, string | number> = {}) {
     return {
       url: `redis://127.0.0.1:${port}`,
       tlsUrl: `rediss://127.0.0.1:${tlsPort}`,
+      socket: settings.unixsocket,
       port,
       password,
       certificate,
@@ -144,9 +146,14 @@ export function startSentinel(primaryPort: number) {
     );
     const cli = async (...args: string[]): Promise<string> =>
       (await promisify(execFile)('redis-cli', ['-p', `${port}`, ...args])).stdout.trim();
-    await new ServerProcess(fixture, ['redis-server', file, '--sentinel'], () => cli('PING'), {
-      cwd: folder,
-    }).start();
-    return { port, cli };
+    const server = await new ServerProcess(
+      fixture,
+      ['redis-server', file, '--sentinel'],
+      () => cli('PING'),
+      {
+        cwd: folder,
+      },
+    ).start();
+    return { port, cli, server };
   });
 }

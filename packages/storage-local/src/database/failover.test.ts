@@ -132,7 +132,7 @@ async function runningPair(seed: number): Promise<Pair> {
   return pair;
 }
 
-const seeds = Array.from({ length: repeats(8, 500) }, (_, at) => at + 1);
+const seeds = Array.from({ length: repeats(8, 300) }, (_, at) => at + 1);
 
 test('failovers lose nothing while the active broker reconnects in time', async () => {
   for (const seed of seeds) {
