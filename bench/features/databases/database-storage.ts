@@ -1,8 +1,10 @@
 /**
  * A broker on each database, beside one on the local disk: CPU time with 100 messages in flight, the
- * rate of one waiting publisher, a start from an empty cache, and takeovers. Linux only.
+ * rate of one waiting publisher, a start from an empty cache, takeovers, and a start with a backlog
+ * from a distant database. Linux only.
  *
  *     npm run bench -- database-storage [devices] [folder]
+ *     npm run bench -- database-storage --backlog [messages]
  *
  * With a folder in which `npm install aedes aedes-persistence-redis` has run, Aedes is measured too.
  */
@@ -17,8 +19,10 @@ import {
   postgresDatabase,
   redisDatabase,
 } from '../../../test/support/databases/database-servers.ts';
+import { SlowLine } from '../../../test/support/remotes/slow-line.ts';
 
-const [devices = '100000', aedesFolder] = process.argv.slice(2);
+const isBacklogOnly = process.argv[2] === '--backlog';
+const [devices = '100000', aedesFolder] = process.argv.slice(isBacklogOnly ? 3 : 2);
 const messages = 50_000;
 const waitingMs = 3_000;
 const payload = Buffer.alloc(100, 'x');
@@ -60,15 +64,19 @@ async function stop(broker: Program): Promise<void> {
   await broker.outcome;
 }
 
+async function subscribeOffline(url: string): Promise<void> {
+  const device = await connectAsync(url, { clientId: 'device', clean: false });
+  await device.subscribeAsync('load', { qos: 1 });
+  await device.endAsync();
+}
+
 /** Publishes with QoS 1 to an offline session. */
 async function publishing(
   broker: Program,
   count: number,
 ): Promise<{ cpuMs: number; rate: number }> {
   const url = await broker.says(/listening on (\S+)\n/);
-  const device = await connectAsync(url, { clientId: 'device', clean: false });
-  await device.subscribeAsync('load', { qos: 1 });
-  await device.endAsync();
+  await subscribeOffline(url);
   const client = await connectAsync(url);
   const publish = (): Promise<unknown> => client.publishAsync('load', payload, { qos: 1 });
   const flood = async (total: number): Promise<void> => {
@@ -133,38 +141,68 @@ async function takeOver(
   return standby;
 }
 
-for (const round of [1, 2, 3]) {
-  let diskMs = 0;
-  for (const [name, url] of Object.entries(places)) {
-    const folder = fixture.path(`${name}-${round}`);
-    const found = await publishing(serve(folder, url && `${url}?name=round-${round}`), messages);
-    diskMs ||= found.cpuMs;
-    const ratio = (found.cpuMs / diskMs).toFixed(2);
-    console.log(
-      `${name}: ${found.cpuMs} ms of CPU (${ratio}); one waiting publisher: ${found.rate}/s`,
-    );
-  }
-  if (aedesFolder === undefined) continue;
-  const args = ['--input-type=module', '-e', aedesProgram, redis.url];
-  const { rate } = await publishing(
-    fixture.spawn(process.execPath, args, { cwd: aedesFolder }),
-    200,
-  );
-  console.log(`Aedes on Redis: one waiting publisher: ${rate}/s`);
-}
-
-const fleet = await fleetFolder();
-for (const [name, url] of Object.entries(places)) {
-  if (url)
-    await fixture.spawn(process.execPath, [launcher, 'store', 'restore', url, fleet]).finish();
-  rmSync(fixture.path('cache'), { recursive: true, force: true });
+/** Each message waits for its acknowledgement, and so becomes a record of its own. */
+async function measureBacklog(name: string, url: string): Promise<void> {
+  const filler = serve(fixture.path(`${name}-filler`), url);
+  const address = await filler.says(/listening on (\S+)\n/);
+  await subscribeOffline(address);
+  const client = await connectAsync(address);
+  for (let sent = 0; sent < Number(devices); sent += 1)
+    await client.publishAsync('load', payload, { qos: 1 });
+  await client.endAsync();
+  await stop(filler);
+  const [, distant] = await SlowLine.before(fixture, url, { bytesPerSecond: 1e9, delayMs: 10 });
   const sinceMs = systemClock.monotonicMs();
-  let broker = serve(url ? fixture.path('cache') : fleet, url);
+  const broker = serve(fixture.path(`${name}-distant`), distant);
   await broker.says(/listening on/);
   const took = `${Math.round(systemClock.monotonicMs() - sinceMs)} ms, ${cpuMs(broker)} ms of CPU`;
-  console.log(`${name}: start with ${await broker.says(/sessions=(\d+)/)} devices in ${took}`);
-  if (url)
-    for (const signal of ['SIGKILL', 'SIGTERM'] as const)
-      broker = await takeOver(name, url, broker, signal);
+  console.log(`${name}: start with ${devices} single messages, 20 ms away, in ${took}`);
   await stop(broker);
 }
+
+async function measureRates(): Promise<void> {
+  for (const round of [1, 2, 3]) {
+    let diskMs = 0;
+    for (const [name, url] of Object.entries(places)) {
+      const folder = fixture.path(`${name}-${round}`);
+      const found = await publishing(serve(folder, url && `${url}?name=round-${round}`), messages);
+      diskMs ||= found.cpuMs;
+      const ratio = (found.cpuMs / diskMs).toFixed(2);
+      console.log(
+        `${name}: ${found.cpuMs} ms of CPU (${ratio}); one waiting publisher: ${found.rate}/s`,
+      );
+    }
+    if (aedesFolder === undefined) continue;
+    const args = ['--input-type=module', '-e', aedesProgram, redis.url];
+    const { rate } = await publishing(
+      fixture.spawn(process.execPath, args, { cwd: aedesFolder }),
+      200,
+    );
+    console.log(`Aedes on Redis: one waiting publisher: ${rate}/s`);
+  }
+}
+
+async function measureFleet(): Promise<void> {
+  const fleet = await fleetFolder();
+  for (const [name, url] of Object.entries(places)) {
+    if (url)
+      await fixture.spawn(process.execPath, [launcher, 'store', 'restore', url, fleet]).finish();
+    rmSync(fixture.path('cache'), { recursive: true, force: true });
+    const sinceMs = systemClock.monotonicMs();
+    let broker = serve(url ? fixture.path('cache') : fleet, url);
+    await broker.says(/listening on/);
+    const took = `${Math.round(systemClock.monotonicMs() - sinceMs)} ms, ${cpuMs(broker)} ms of CPU`;
+    console.log(`${name}: start with ${await broker.says(/sessions=(\d+)/)} devices in ${took}`);
+    if (url)
+      for (const signal of ['SIGKILL', 'SIGTERM'] as const)
+        broker = await takeOver(name, url, broker, signal);
+    await stop(broker);
+  }
+}
+
+if (!isBacklogOnly) {
+  await measureRates();
+  await measureFleet();
+}
+for (const [name, url] of Object.entries(places))
+  if (url) await measureBacklog(name, `${url}?name=backlog`);
