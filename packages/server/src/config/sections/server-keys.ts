@@ -165,7 +165,7 @@ export const storageKeys: Keys<StorageConfig> = {
     type: text(8192),
     help:
       'Keeps all data in Redis, MySQL or PostgreSQL, as in `postgres://USER@HOST/DATABASE`. A second ' +
-      'broker with the same URL stands by. The URL is that of a remote, with two more options: `name` ' +
+      'broker with the same URL stands by. The URL is that of a remote, with more options: `name` ' +
       'tells installations apart, and `acceptDataLoss=true` allows a server that is not durable.',
   },
   passwordFile: {
