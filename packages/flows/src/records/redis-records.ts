@@ -86,7 +86,7 @@ class RedisRecords implements RecordTable {
 
   async inspect(): Promise<TableState> {
     const [info, pairs] = await Promise.all([
-      infoOf(this.#redis, 'default'),
+      infoOf(this.#redis),
       this.#redis.command<Buffer[]>('CONFIG', 'GET', '*append*').catch(unlessHidden([])),
       this.#guard?.refresh(),
     ]);
@@ -171,9 +171,9 @@ function numberOf(id: Buffer): number {
   return Number.parseInt(String(id), 10);
 }
 
-/** The fields of one section of INFO; none if the service hides the command. */
-async function infoOf(redis: RedisConnection, section: string): Promise<Map<string, string>> {
-  const text = String(await redis.command<Buffer>('INFO', section).catch(unlessHidden('')));
+/** The fields of INFO, or of one section; none if the service hides the command. */
+async function infoOf(redis: RedisConnection, ...section: string[]): Promise<Map<string, string>> {
+  const text = String(await redis.command<Buffer>('INFO', ...section).catch(unlessHidden('')));
   return new Map(Array.from(text.matchAll(/^(\w+):(.*)$/gm), ([, name, value]) => [name, value]));
 }
 
