@@ -1,7 +1,10 @@
 /** A broker's data in Redis, against the real server. */
 import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
-import { describe, test } from 'node:test';
+import { rmSync } from 'node:fs';
+import { describe, type TestContext, test } from 'node:test';
+import { createBroker } from '@godwit/broker/node';
+import { openDatabaseEngine } from '@godwit/server/database';
 import { until } from '@godwit/testkit';
 import { certificatesMissing } from '@godwit/transport/test-certificates';
 import { databaseContract } from '../../support/databases/database-contract.ts';
@@ -13,6 +16,28 @@ import { password } from '../../support/remotes/test-remote.ts';
 const skip =
   skipWhereMissing(!isInstalled('redis-server', '-v') && 'redis-server is not installed') ||
   (await certificatesMissing());
+
+async function withReplica(t: TestContext) {
+  const [primary, replica] = await Promise.all([redisDatabase(), redisDatabase()]);
+  const site = new DatabaseSite(t, { url: `${replica.url},${new URL(primary.url).host}` });
+  for (const server of [primary, replica]) site.own(server);
+  await primary.cli('CONFIG', 'SET', 'repl-diskless-sync-delay', '0');
+  await replica.cli('CONFIG', 'SET', 'masterauth', password);
+  await replica.cli('REPLICAOF', '127.0.0.1', new URL(primary.url).port);
+  /** Kills the primary after a message that the replica lacks. @returns the step that promotes the replica */
+  async function fallBehind(broker: { urls: readonly string[] }) {
+    await site.subscribe(broker);
+    await site.queue(broker, 'replicated');
+    await primary.cli('SET', 'mark', 'here');
+    await until(() => replica.cli('EXISTS', 'mark'));
+    await replica.cli('CONFIG', 'SET', 'masterauth', 'wrong');
+    await primary.cli('CLIENT', 'KILL', 'TYPE', 'replica');
+    await site.queue(broker, 'lagging');
+    await primary.server.kill();
+    return () => replica.cli('REPLICAOF', 'NO', 'ONE');
+  }
+  return { site, fallBehind };
+}
 
 describe('a broker on Redis', { skip }, () => databaseContract(redisDatabase, true));
 
@@ -70,26 +95,32 @@ describe('what only Redis does', { skip, concurrency: true }, () => {
   });
 
   test('a failover to a lagging replica loses nothing', async t => {
-    const [primary, replica] = await Promise.all([redisDatabase(), redisDatabase()]);
-    const site = new DatabaseSite(t, { url: `${replica.url},${new URL(primary.url).host}` });
-    for (const server of [primary, replica]) site.own(server);
-    await primary.cli('CONFIG', 'SET', 'repl-diskless-sync-delay', '0');
-    await replica.cli('CONFIG', 'SET', 'masterauth', password);
-    await replica.cli('REPLICAOF', '127.0.0.1', new URL(primary.url).port);
+    const { site, fallBehind } = await withReplica(t);
     const broker = await site.start();
-    await site.subscribe(broker);
-    await site.queue(broker, 'replicated');
-    await primary.cli('SET', 'mark', 'here');
-    await until(() => replica.cli('EXISTS', 'mark'));
-    await replica.cli('CONFIG', 'SET', 'masterauth', 'wrong');
-    await primary.cli('CLIENT', 'KILL', 'TYPE', 'replica');
-    await site.queue(broker, 'lagging');
-    await primary.server.kill();
-    await replica.cli('REPLICAOF', 'NO', 'ONE');
+    const promote = await fallBehind(broker);
+    await promote();
     await broker.says(/stored again/);
     await broker.close();
     assert.deepEqual(await site.drain(await site.start()), ['replicated', 'lagging']);
     assert.doesNotMatch(broker.said(), /has gone back/);
+  });
+
+  test('a program’s next engine repeats what a failover has lost of the failed one', async t => {
+    const { site, fallBehind } = await withReplica(t);
+    const cacheDir = site.path('own');
+    const embed = async () => {
+      const engine = await openDatabaseEngine(site.url, { cacheDir });
+      const options = { engine, limits: { loopDelayMaxMs: 0 }, onFailure() {} };
+      const broker = site.own(await createBroker(options));
+      return { broker, urls: [(await broker.listen('mqtt://127.0.0.1:0')).url] };
+    };
+    const first = await embed();
+    const promote = await fallBehind(first);
+    rmSync(cacheDir, { recursive: true, maxRetries: 5 });
+    await first.broker.close();
+    await assert.rejects(embed(), /cannot use the database/);
+    await promote();
+    assert.deepEqual(await site.drain(await embed()), ['replicated', 'lagging']);
   });
 
   test('a service that hides its settings needs the operator’s consent', async t => {

@@ -4,7 +4,6 @@ import { describe, type TestContext, test } from 'node:test';
 import { databaseAddress } from '@godwit/flows/records';
 import { systemClock } from '@godwit/runtime';
 import { until } from '@godwit/testkit';
-import { Fixture } from '@godwit/testkit/fixture';
 import { certificatesMissing } from '@godwit/transport/test-certificates';
 import { DatabaseSite } from '../../support/databases/database-site.ts';
 import { isInstalled, skipWhereMissing } from '../../support/installed.ts';
@@ -16,16 +15,10 @@ const skip =
   (await certificatesMissing());
 
 async function startGroup(t: TestContext) {
-  const fixture = new Fixture();
+  const site = new DatabaseSite(t, { url: '' });
   const settings = { appendfsync: 'always', 'repl-diskless-sync-delay': 0, masterauth: password };
   const three = <T extends AsyncDisposable>(start: () => Promise<T>) =>
-    Promise.all([1, 2, 3].map(async () => fixture.own(await start())));
-  // The brokers stop before their servers.
-  let site: DatabaseSite | undefined;
-  t.after(async () => {
-    await site?.close();
-    await fixture.close();
-  });
+    Promise.all([1, 2, 3].map(async () => site.own(await start())));
   const [primary, ...replicas] = await three(() => startRedis(settings));
   for (const { cli } of replicas) await cli('REPLICAOF', '127.0.0.1', `${primary.port}`);
   for (const { cli } of replicas) await until(async () => (await cli('ROLE'))[3] === 'connected');
@@ -35,8 +28,7 @@ async function startGroup(t: TestContext) {
       /(link-status\nok.*){2}/s.test(await cli('SENTINEL', 'REPLICAS', 'my.main')),
     );
   const url = `redis://:${password}@${sentinels.map(({ port }) => `127.0.0.1:${port}`)}`;
-  site = new DatabaseSite(t, { url });
-  const storageUrl = `${site.url}&sentinel=my.main`;
+  const storageUrl = `${url}?name=${site.name}&sentinel=my.main`;
   const start = () => site.start([`storage.url=${storageUrl}`]);
   return { site, storageUrl, start, primary, replicas, sentinels };
 }
@@ -55,6 +47,21 @@ describe('a broker on Redis with Sentinel', { skip, concurrency: true }, () => {
     await site.queue(active, 'two');
     assert.deepEqual(await site.drain(active), ['one', 'two']);
     assert.doesNotMatch(active.said(), /no longer the active one/);
+  });
+
+  test('a replica that has caught up is waited for again', async t => {
+    const { site, start, primary, replicas } = await startGroup(t);
+    const broker = await start();
+    await site.subscribe(broker);
+    for (const { server } of replicas) server.signal('SIGSTOP');
+    await site.queue(broker, 'alone');
+    for (const { server } of replicas) server.signal('SIGCONT');
+    await primary.cli('CONFIG', 'SET', 'slowlog-log-slower-than', '0');
+    await until(async () =>
+      (await primary.cli('SLOWLOG', 'GET', '128')).some(
+        ([, , , words]: string[][]) => words.join(' ') === 'WAIT 2 1000',
+      ),
+    );
   });
 
   test('a primary that is cut off from its replicas and most sentinels stores nothing', async t => {

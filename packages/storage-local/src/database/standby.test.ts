@@ -30,7 +30,11 @@ function world(t: TestContext) {
     const cache = new CacheFolder(fixture.path(name), 'memory');
     fixture.defer(() => cache.close());
     const standby = new Standby({
-      database: new DatabaseConnection({ clock, acceptsLoss: false, connect: () => data.connect() }),
+      database: new DatabaseConnection({
+        clock,
+        acceptsLoss: false,
+        connect: () => data.connect(),
+      }),
       cache,
       aloneMsMax: 3_600_000,
       onFault(error) {
