@@ -14,6 +14,8 @@ const skip =
   skipWhereMissing(!isInstalled('redis-server', '-v') && 'redis-server is not installed') ||
   (await certificatesMissing());
 
+const hasWaited = `return redis.call('INFO', 'commandstats'):find('cmdstat_wait') or 0`;
+
 async function startGroup(t: TestContext) {
   const site = new DatabaseSite(t, { url: '' });
   const settings = { appendfsync: 'always', 'repl-diskless-sync-delay': 0, masterauth: password };
@@ -55,6 +57,9 @@ describe('a broker on Redis with Sentinel', { skip, concurrency: true }, () => {
     await site.subscribe(broker);
     for (const { server } of replicas) server.signal('SIGSTOP');
     await site.queue(broker, 'alone');
+    await primary.cli('CONFIG', 'RESETSTAT');
+    await site.queue(broker, 'without waiting');
+    assert.deepEqual(await primary.cli('EVAL', hasWaited, '0'), 0);
     for (const { server } of replicas) server.signal('SIGCONT');
     await primary.cli('CONFIG', 'SET', 'slowlog-log-slower-than', '0');
     await until(async () =>

@@ -57,7 +57,8 @@ for (const [name, kind] of Object.entries({ Redis: managedRedis, PostgreSQL: man
     t.diagnostic(await finish());
     const forwarded = await until(async () => {
       const numbers = await target.stored();
-      return ledger.acked.isSubsetOf(new Set(numbers)) ? numbers : undefined;
+      const found = new Set(numbers);
+      return [...ledger.acked].every(number => found.has(number)) ? numbers : undefined;
     });
     assert.equal(new Set(forwarded).size, forwarded.length);
     for (const { program } of pair) assert.doesNotMatch(program.output, /has gone back|paused/);

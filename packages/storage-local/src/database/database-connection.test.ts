@@ -53,3 +53,13 @@ test('a setting that changes while the connection lasts is noticed, as at each n
   equal(events.at(-1), 'close');
   await rejects(call(), /closed/);
 });
+
+test('the free room is asked for again after four megabytes', async () => {
+  const { database } = world();
+  const call = (): Promise<number> => database.call(async () => database.roomBytes);
+  await call();
+  database.noteWritten(2 * 1024 ** 2);
+  equal(await call(), 7 - 2 * 1024 ** 2);
+  database.noteWritten(2 * 1024 ** 2);
+  equal(await call(), 7);
+});

@@ -12,7 +12,7 @@ import { SimulatedDisk } from '../disk/simulated-disk.ts';
 import { MemoryDatabase } from '../testing/memory-database.ts';
 import { DatabaseConnection } from './database-connection.ts';
 import type { DatabaseTerm } from './database-term.ts';
-import { noHead } from './head.ts';
+import { noHead, parseHead } from './head.ts';
 import { Standby } from './standby.ts';
 
 const file = 'ledger-00000001.log';
@@ -166,10 +166,49 @@ test('a standby that races the repeated commits wins wholly or not at all', asyn
   equal(winners.size, 2);
 });
 
+test('commits that were repeated after a long outage can be repeated once more', async () => {
+  const pair = await runningPair(1);
+  await pair.failOver(3_000, 20_000, 0);
+  await pair.failOver(15_000, 0, 0);
+  await pair.end();
+  deepEqual([pair.robbed.size, pair.reported.size], [0, 0]);
+});
+
+test('a standby waits longer after a failover, until it has seen the active broker write', async () => {
+  const pair = await runningPair(1);
+  const { clock, active } = pair;
+  pair.database.failOver(0);
+  for (const { route } of pair.brokers)
+    route.downUntilMs = clock.monotonicMs() + (route === active.route ? 7_500 : 1_000);
+  await clock.advance(15_000);
+  equal(pair.active, active);
+  active.route.downUntilMs = Number.POSITIVE_INFINITY;
+  ok(await clock.advanceUntil(() => pair.active !== active, 6_500));
+});
+
+test('a standby notices the loss of records that it has read after its last head', async () => {
+  for (let waitMs = 0; waitMs < 4_000; waitMs += 200) {
+    const pair = await runningPair(1);
+    const { clock, active, database } = pair;
+    const { route } = pair.brokers.find(one => one !== active)!;
+    route.delayMs = () => 150;
+    await clock.advance(2_000 + waitMs);
+    active.route.downUntilMs = Number.POSITIVE_INFINITY;
+    await clock.advance(600);
+    database.failOver(1_800);
+    route.delayMs = () => 1;
+    await pair.end();
+    // A claim with a cache that is ahead fails, and leaves the commits of a term that never served.
+    const writers = new Set(database.states.slice(1).map(({ head }) => parseHead(head).writer));
+    equal(writers.size, pair.terms.length, `after ${waitMs} ms`);
+  }
+});
+
 test('a dump that is restored under a running broker is served and reported', async () => {
   const pair = await runningPair(1);
   pair.database.states.length -= 10;
-  await pair.clock.advance(15_000);
+  ok(await pair.clock.advanceUntil(() => pair.terms.length === 2, 5_000), 'a needless wait');
+  await pair.clock.advance(10_000);
   await pair.end();
   deepEqual([pair.robbed.size, pair.reported.size], [1, 2]);
   for (const { database } of pair.brokers) equal(database.repeatedCommits, 0);
@@ -202,4 +241,20 @@ test('each broker of a pair notices that the other one is gone', async () => {
   first.route.downUntilMs = Number.POSITIVE_INFINITY;
   await pair.clock.advance(7_000);
   deepEqual(pair.active.partner, [false, true, false]);
+});
+
+test('a broker misses its standby also in its next term, but not after a handover', async () => {
+  const pair = await runningPair(1);
+  const first = pair.active;
+  const second = pair.brokers.find(one => one !== first)!;
+  await Promise.all([pair.terms[0].term.close(), pair.clock.advance(500)]);
+  first.route.downUntilMs = Number.POSITIVE_INFINITY;
+  await pair.clock.advance(10_000);
+  deepEqual([pair.active, second.partner], [second, []]);
+
+  const other = await runningPair(1);
+  for (const { route } of other.brokers)
+    route.downUntilMs = route === other.active.route ? 20_000 : Number.POSITIVE_INFINITY;
+  await other.clock.advance(20_000);
+  deepEqual([other.terms.length, other.active.partner], [2, [true, false]]);
 });

@@ -25,8 +25,6 @@ export class MemoryDatabase {
   states: DatabaseState[] = [{ head: '', records: [], atMs: 0 }];
   /** The commits that have left a gap, reused a number, or given a known head other records. */
   readonly violations: unknown[] = [];
-  /** The number of calls so far. */
-  calls = 0;
   readonly #clock: Clock;
   readonly #recordsByHead = new Map<string, string>();
   #server = 1;
@@ -54,7 +52,6 @@ export class MemoryDatabase {
       throw new Error('the database is away');
     };
     const call = async <T>(run: () => T): Promise<T> => {
-      this.calls += 1;
       await travel();
       const result = run();
       await travel();
