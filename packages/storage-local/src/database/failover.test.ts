@@ -132,7 +132,8 @@ async function runningPair(seed: number): Promise<Pair> {
   return pair;
 }
 
-const seeds = Array.from({ length: repeats(8, 300) }, (_, at) => at + 1);
+/** The last two seeds have failed once. */
+const seeds = [...Array.from({ length: repeats(8, 200) }, (_, at) => at + 1), 253, 718];
 
 test('failovers lose nothing while the active broker reconnects in time', async () => {
   for (const seed of seeds) {

@@ -1,4 +1,4 @@
-import { deepEqual, equal } from 'node:assert/strict';
+import { deepEqual, equal, rejects } from 'node:assert/strict';
 import { test } from 'node:test';
 import { VirtualClock } from '@godwit/testkit';
 import { MemoryDatabase } from '../testing/memory-database.ts';
@@ -33,4 +33,28 @@ test('lost commits are repeated in a few large ones, of bounded count and size',
 test('no more than 32 MiB are kept', async () => {
   equal((await repeatedHeads(32, 1024 ** 2)).length, 31);
   deepEqual(await repeatedHeads(33, 1024 ** 2), []);
+});
+
+test('a commit without an answer is repeated, unless another writer has come between', async () => {
+  for (const isOvertaken of [false, true]) {
+    const clock = new VirtualClock();
+    const data = new MemoryDatabase(clock);
+    const connect = () => data.connect();
+    const [database, cut] = [1, 2].map(
+      () => new DatabaseConnection({ clock, acceptsLoss: false, connect }),
+    );
+    const recent = new RecentCommits();
+    const empty = { added: [], removed: [], isReserved: false };
+    await recent.commit(database, { ...empty, expected: '', head: 'one' });
+    cut.close();
+    await rejects(recent.commit(cut, { ...empty, expected: 'one', head: 'two' }));
+    if (isOvertaken) {
+      await database.call(table => table.commit({ ...empty, expected: 'one', head: 'other' }));
+      equal(await recent.repeat(database), 'other');
+      data.states.pop();
+    }
+    data.failOver(0);
+    equal(await recent.repeat(database), isOvertaken ? 'one' : 'two');
+    equal(database.repeatedCommits, 0);
+  }
 });

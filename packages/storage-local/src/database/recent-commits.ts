@@ -29,8 +29,13 @@ interface Kept {
 export class RecentCommits {
   readonly #kept: Kept[] = [];
   #bytes = 0;
-  /** The head of the newest commit that may be repeated. No client knows of a later one. */
+  /** The head of the newest confirmed commit; empty if no commit may be repeated. */
   #confirmed = '';
+  /**
+   * The head of a later commit that has got no answer. A standby may have read it, and would report
+   * its loss. It is repeated only once, because no client needs it and the server may never take it.
+   */
+  #unanswered = '';
 
   /**
    * Makes one attempt at a commit, and first repeats the commits that a failover has lost.
@@ -38,27 +43,32 @@ export class RecentCommits {
    */
   async commit(database: DatabaseConnection, commit: TableCommit): Promise<boolean> {
     const kept = this.#add(database, commit);
+    this.#unanswered = commit.head;
     const send = (): Promise<boolean> => database.call(table => table.commit(commit));
     while (!(await send()))
       if (![commit.expected, commit.head].includes(await this.repeat(database))) return false;
     this.#confirmed = commit.head;
+    this.#unanswered = '';
     noteSent(database, kept);
     this.expire(database);
     return true;
   }
 
   /**
-   * Repeats the confirmed commits that follow the database's head, if a failover has lost them.
+   * Repeats the commits that follow the database's head, if a failover has lost them.
    * @returns the text of the database's head afterwards. Rejects with `DatabaseError`.
    */
   async repeat(database: DatabaseConnection): Promise<string> {
     for (;;) {
       const head = await database.call(table => table.note('head'));
       const missing = this.#after(head);
+      const hasUnanswered = missing.at(-1)?.commit.head === this.#unanswered;
+      if (hasUnanswered || missing.length === 0) this.#unanswered = '';
       if (missing.length === 0) return head;
       // A server that goes back in time while it runs has been restored on purpose.
       if (await database.isStill(missing[0].server)) {
         this.#confirmed = '';
+        this.#unanswered = '';
         return head;
       }
       const merged = {
@@ -69,7 +79,7 @@ export class RecentCommits {
       };
       if (!(await database.call(table => table.commit(merged)))) continue;
       for (const kept of missing) noteSent(database, kept);
-      database.repeatedCommits += missing.length;
+      database.repeatedCommits += missing.length - Number(hasUnanswered);
     }
   }
 
@@ -91,10 +101,11 @@ export class RecentCommits {
     return kept;
   }
 
-  /** The confirmed commits after `head`, as many as fit into one. An empty database gets none. */
+  /** The commits after `head`, as many as fit into one. An empty database gets none. */
   #after(head: string): Kept[] {
     const first = this.#kept.findLastIndex(({ commit }) => commit.expected === head);
-    const end = this.#kept.findLastIndex(({ commit }) => commit.head === this.#confirmed) + 1;
+    const last = this.#unanswered || this.#confirmed;
+    const end = this.#kept.findLastIndex(({ commit }) => commit.head === last) + 1;
     if (first < 0 || head === '') return [];
     let [bytes, changes] = [0, 0];
     return this.#kept.slice(first, end).filter((kept, at) => {
