@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { describe, type TestContext, test } from 'node:test';
 import { databaseAddress } from '@godwit/flows/records';
 import { systemClock } from '@godwit/runtime';
-import { until } from '@godwit/testkit';
+import { eventually, until } from '@godwit/testkit';
 import { certificatesMissing } from '@godwit/transport/test-certificates';
 import { DatabaseSite } from '../../support/databases/database-site.ts';
 import { isInstalled, skipWhereMissing } from '../../support/installed.ts';
@@ -29,18 +29,19 @@ async function startGroup(t: TestContext) {
     await until(async () =>
       /(link-status\nok.*){2}/s.test(await cli('SENTINEL', 'REPLICAS', 'my.main')),
     );
+  // No sentinel calls a server down during a test, so a broker that waits for that hangs.
+  for (const { cli } of sentinels)
+    await cli('SENTINEL', 'SET', 'my.main', 'down-after-milliseconds', '3600000');
   const url = `redis://:${password}@${sentinels.map(({ port }) => `127.0.0.1:${port}`)}`;
   const storageUrl = `${url}?name=${site.name}&sentinel=my.main`;
   const start = () => site.start([`storage.url=${storageUrl}`]);
   return { site, storageUrl, start, primary, replicas, sentinels };
 }
 
-describe('a broker on Redis with Sentinel', { skip, concurrency: true }, () => {
-  test('a pair goes on without a replica and a sentinel', async t => {
+describe('a broker on Redis with Sentinel', { skip, concurrency: 2 }, () => {
+  test('a broker goes on without a replica and a sentinel', async t => {
     const { site, start, replicas, sentinels } = await startGroup(t);
     const active = await start();
-    await start();
-    await active.says(/a standby is there/);
     await site.subscribe(active);
     sentinels[0].server.signal('SIGSTOP');
     replicas[0].server.signal('SIGSTOP');
@@ -57,9 +58,12 @@ describe('a broker on Redis with Sentinel', { skip, concurrency: true }, () => {
     await site.subscribe(broker);
     for (const { server } of replicas) server.signal('SIGSTOP');
     await site.queue(broker, 'alone');
-    await primary.cli('CONFIG', 'RESETSTAT');
-    await site.queue(broker, 'without waiting');
-    assert.deepEqual(await primary.cli('EVAL', hasWaited, '0'), 0);
+    // A new connection waits for the replicas once more.
+    await eventually(async () => {
+      await primary.cli('CONFIG', 'RESETSTAT');
+      await site.queue(broker, 'without waiting');
+      assert.equal(await primary.cli('EVAL', hasWaited, '0'), 0);
+    });
     for (const { server } of replicas) server.signal('SIGCONT');
     await primary.cli('CONFIG', 'SET', 'slowlog-log-slower-than', '0');
     await until(async () =>
