@@ -65,12 +65,7 @@ describe('a broker on Redis with Sentinel', { skip, concurrency: 2 }, () => {
       assert.equal(await primary.cli('EVAL', hasWaited, '0'), 0);
     });
     for (const { server } of replicas) server.signal('SIGCONT');
-    await primary.cli('CONFIG', 'SET', 'slowlog-log-slower-than', '0');
-    await until(async () =>
-      (await primary.cli('SLOWLOG', 'GET', '128')).some(
-        ([, , , words]: string[][]) => words.join(' ') === 'WAIT 2 1000',
-      ),
-    );
+    await until(() => primary.cli('EVAL', hasWaited, '0'));
   });
 
   test('a primary that is cut off from its replicas and most sentinels stores nothing', async t => {
