@@ -33,6 +33,7 @@ export const brokerAlarmFields = {
   'queue-failing': ['queue'],
   'queue-stalled': ['queue'],
   'queue-group-stalled': ['group', 'count'],
+  'queue-group-hoarded': ['group', 'client', 'count'],
   'queue-no-worker': ['queue'],
   'queue-qos0-worker': ['queue'],
   'queue-almost-full': ['queue', 'percent'],

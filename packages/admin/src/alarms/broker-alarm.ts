@@ -280,6 +280,14 @@ const kinds: { readonly [Code in BrokerAlarmCode]: AlarmKind<Code> } = {
         ? 'check the rights and the Maximum Packet Size of the workers, and that the disk has free space; "godwit ctl groups" shows the backlog'
         : `these QoS 2 messages wait for the member "${client}", which may have got some of them before a crash; start it, or pass them on with "godwit ctl end", which also discards its own messages`,
   },
+  'queue-group-hoarded': {
+    name: 'queue',
+    severity: 'warning',
+    message: ({ group, client, count }) =>
+      `the worker ${JSON.stringify(client)} holds ${count} jobs of the group "${group}", while another worker is idle`,
+    nextStep:
+      'set its Receive Maximum to the number of jobs that it does at once; for MQTT 3, set inflightMax in an entry of [[clientLimits]], or lower limits.inflightMax',
+  },
   'queue-no-worker': {
     name: 'queue',
     severity: 'warning',

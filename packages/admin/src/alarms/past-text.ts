@@ -36,6 +36,8 @@ const sentences: Readonly<Record<Exclude<AlarmCode, 'limit-hit'>, string>> = {
   'queue-failing': 'most jobs of the queue {queue} failed',
   'queue-stalled': 'no worker of the queue {queue} acknowledged its jobs in time',
   'queue-group-stalled': 'the group {group} had a backlog that its idle workers did not get',
+  'queue-group-hoarded':
+    'the worker {client} held many jobs of the group {group} beside an idle worker',
   'queue-no-worker': 'the queue {queue} had waiting jobs and no worker',
   'queue-qos0-worker': 'a worker took jobs of the queue {queue} with QoS 0',
   'queue-almost-full': 'the queue {queue} was full or almost full',

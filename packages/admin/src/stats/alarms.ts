@@ -1,6 +1,6 @@
 /** The one list of problems: limits that were hit, a full disk, a paused flow, a node that is down. */
 
-import type { GroupInfo, QueueInfo } from '@godwit/broker';
+import type { QueueInfo } from '@godwit/broker';
 import { spreadOver } from '@godwit/broker/internal';
 import type { AdminSystem } from '../admin-system.ts';
 import type { Alarm } from '../alarms/alarm.ts';
@@ -42,7 +42,7 @@ export function alarmsOf(system: AdminSystem, stats: Stats): readonly Alarm[] {
   }
   for (const alarm of system.flows?.()?.alarms() ?? []) alarms.push({ name: 'flow', ...alarm });
   alarms.push(...system.broker.queues.list().flatMap(queueAlarms));
-  alarms.push(...groupAlarms(system.broker.inspector.stalledGroups(stalledSecondsMax)));
+  alarms.push(...groupAlarms(system));
   alarms.push(...system.broker.streams.list().flatMap(streamAlarms));
   const counts = hits(stats);
   alarms.push(...takeMemoryAlarms(counts, system.broker));
@@ -95,12 +95,18 @@ function clusterAlarms({ alarms, problems, hasQuorum }: ClusterStatus): Alarm[] 
   );
 }
 
-function groupAlarms(stalled: Iterable<GroupInfo & { readonly clientId?: string }>): Alarm[] {
-  return Array.from(
-    Iterator.from(stalled).take(groupAlarmsMax),
-    ({ filter: group, waitingMessages: count = 0, clientId: client }) =>
+function groupAlarms({ broker: { inspector } }: AdminSystem): Alarm[] {
+  const stalled = inspector
+    .stalledGroups(stalledSecondsMax)
+    .map(({ filter: group, waitingMessages: count = 0, clientId: client }) =>
       brokerAlarm('queue-group-stalled', { group, count, ...(client !== undefined && { client }) }),
-  );
+    );
+  const hoarded = inspector
+    .hoardingWorkers()
+    .map(({ filter: group, clientId: client, inflightMessages: count }) =>
+      brokerAlarm('queue-group-hoarded', { group, client, count }),
+    );
+  return [...stalled.take(groupAlarmsMax), ...hoarded.take(groupAlarmsMax)];
 }
 
 function queueAlarms(info: QueueInfo): Alarm[] {

@@ -7,6 +7,7 @@
 import type { Message } from '../message/message.ts';
 import type { Member } from '../routing/subscription.ts';
 import { Session } from '../session/session.ts';
+import type { EvenShare } from './even-share.ts';
 import type { GroupContext } from './group-context.ts';
 import type { JobQueue } from './job-queue.ts';
 import { hasRoom, keepsUp, type Roster } from './roster.ts';
@@ -33,6 +34,7 @@ export class Dealer {
   dealt = 0;
   readonly #context: GroupContext;
   readonly #shareName: string;
+  readonly #share: EvenShare;
   readonly #laps = new Map<Member, Lap>();
   /** For each former member's client identifier, the newest message at its UNSUBSCRIBE. */
   #owedUpTo = new Map<string, number>();
@@ -40,7 +42,8 @@ export class Dealer {
   readonly #joinedAfter = new WeakMap<Member, number>();
   #turn = 0;
 
-  constructor(context: GroupContext, filter: string, queue: JobQueue) {
+  constructor(context: GroupContext, filter: string, queue: JobQueue, share: EvenShare) {
+    this.#share = share;
     this.queue = queue;
     this.#context = context;
     this.#shareName = filter.split('/')[1];
@@ -92,6 +95,7 @@ export class Dealer {
 
   /** Gives messages to the members that are ready. @returns whether another step should follow */
   deal(roster: Roster): boolean {
+    this.#share.begin(0);
     return this.#step(
       roster,
       () => this.#nextReady(roster, () => true) !== undefined,
@@ -164,6 +168,7 @@ export class Dealer {
       (!member.receiver.isRemote || (forwards === true && isWorthAHop(member))) &&
       hasRoom(member, 1) &&
       this.hasJobFor(member) &&
+      this.#share.allows(member) &&
       test(member);
     for (const members of [local, remote]) {
       for (let seen = 0; seen < members.length; seen += 1) {

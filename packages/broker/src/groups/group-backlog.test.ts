@@ -50,8 +50,8 @@ for (const [home, disk] of [
       });
     }
 
-    test('a worker of MQTT 3.1.1 that does not acknowledge holds four messages', async () => {
-      const shop = await open();
+    test('a worker of MQTT 3.1.1 that does not acknowledge holds inflightMax messages', async () => {
+      const shop = await open({ limits: { inflightMax: 4 } });
       const { clock } = shop.world;
       const slow = new RawClient(shop.world.streamTo('a'), { clock, version: 4 });
       await slow.connect({
@@ -330,12 +330,12 @@ test('a local worker gets all messages while it keeps up, and QoS 0 goes round',
   const near = await shop.worker('near', 'a', { receiveMaximum: 100 });
   const far = await shop.worker('far', 'b');
   await shop.world.clock.advance(1000);
-  for (const count of [1, 2, 4, 8, 16]) {
-    await shop.send(count);
-    deepEqual(await textsAt(near), numbers(count));
+  for (const text of numbers(16)) {
+    await published(shop.boss, 'jobs/any', text);
+    deepEqual(await textsAt(near), [text]);
   }
-  await shop.send(110);
-  deepEqual([(await shop.hold(near)).length, await shop.work(far)], [100, numbers(110).slice(100)]);
+  await shop.send(16);
+  deepEqual([await textsAt(near), await shop.work(far)], [numbers(16), []]);
   const idle = await Workshop.open();
   const both = [await idle.worker('near', 'a'), await idle.worker('far', 'b')];
   for (const text of numbers(6)) idle.boss.send(publishOf('jobs/any', text, { qos: 0 }));

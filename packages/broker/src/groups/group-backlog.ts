@@ -16,10 +16,12 @@ import type { Member } from '../routing/subscription.ts';
 import { Session } from '../session/session.ts';
 import { WorkerWindow } from '../session/worker-window.ts';
 import { accepts, Dealer } from './dealer.ts';
+import { EvenShare } from './even-share.ts';
 import type { GroupContext } from './group-context.ts';
+import { hoarderOf } from './hoarding.ts';
 import { MemoryJobs, StoredJobs } from './job-queue.ts';
 import { type PinnedJobs, pinnedJobsOf } from './pinned-jobs.ts';
-import { evenShareOf, hasRoom, keepsUp, Roster } from './roster.ts';
+import { hasRoom, keepsUp, Roster } from './roster.ts';
 
 export class GroupBacklog implements Backlog {
   readonly filter: string;
@@ -29,13 +31,16 @@ export class GroupBacklog implements Backlog {
   pinned: PinnedJobs = { messages: 0, clientId: undefined };
   /** For how long such messages have waited although another worker is ready. */
   pinnedSeconds = 0;
-  /** What each connected worker would hold after an even split, as of the last tick. */
-  evenShare = 0;
+  /** The worker that holds many jobs beside an idle worker, as of the last tick. */
+  hoarder: Session | undefined;
+  /** For how long the group has had such a worker. */
+  hoardedSeconds = 0;
   /** The last attempt to create the stored queue has failed, so the members' own queues stand in. */
   isStoreRefused = false;
   readonly #context: GroupContext;
   /** False for a stored backlog that an earlier run has left to another strategy. */
   readonly #isBalanced: boolean;
+  readonly #share = new EvenShare(this);
   readonly #inMemory: Dealer;
   /** Null until the group's record is durable. */
   #stored: Dealer | null = null;
@@ -52,7 +57,7 @@ export class GroupBacklog implements Backlog {
     this.filter = filter;
     this.#context = context;
     this.#isBalanced = isBalanced;
-    this.#inMemory = new Dealer(context, filter, new MemoryJobs(context, filter));
+    this.#inMemory = new Dealer(context, filter, new MemoryJobs(context, filter), this.#share);
     this.#dealers = [this.#inMemory];
   }
 
@@ -105,7 +110,7 @@ export class GroupBacklog implements Backlog {
 
   useStore(durable: DurableSession): void {
     const queue = new StoredJobs(this.#context, durable, () => this.wake());
-    this.#stored = new Dealer(this.#context, this.filter, queue);
+    this.#stored = new Dealer(this.#context, this.filter, queue, this.#share);
     this.#dealers = [this.#inMemory, this.#stored];
     // The messages of an earlier run may have expired.
     if (durable.queue.length > 0) durable.session.expectExpiry(1);
@@ -118,8 +123,7 @@ export class GroupBacklog implements Backlog {
   }
 
   addWorker(session: Session): void {
-    const { clock, workerSilenceSeconds } = this.#context;
-    session.window ??= new WorkerWindow(clock, workerSilenceSeconds);
+    session.window ??= new WorkerWindow();
     session.window.backlogs.add(this);
   }
 
@@ -127,6 +131,7 @@ export class GroupBacklog implements Backlog {
     if (!this.takesMessages) return false;
     const { local, remote, unacknowledging, all } = this.roster;
     let hasBorrower = false;
+    this.#share.begin(1);
     for (let seen = 0; seen < local.length; seen += 1) {
       this.#turn = this.#turn + 1 < local.length ? this.#turn + 1 : 0;
       const member = local[this.#turn];
@@ -151,11 +156,14 @@ export class GroupBacklog implements Backlog {
     return this.add(message) || this.#overflow(message);
   }
 
-  arrive(message: Message, chosen: Member | undefined): boolean {
-    // The sender knows that the message is older than the former member's UNSUBSCRIBE.
-    const isOwed = chosen !== undefined && isFormerFilter(chosen.filter);
-    if (isOwed && hasRoom(chosen, message.qos) && !this.#mustBorrow(chosen))
-      if (chosen.receiver.take(message, chosen)) return true;
+  arrive(message: Message, chosen: Member | undefined, from: object): boolean {
+    if (chosen === undefined) return this.offer(message);
+    // A sender with a backlog has checked the even share, and knows what a former member is owed.
+    const isDue =
+      isFormerFilter(chosen.filter) || (this.roster.peers.has(from) && !this.hasJobFor(chosen));
+    const { receiver } = chosen;
+    const fits = hasRoom(chosen, message.qos) && receiver.hasRoomFor?.(message.size) !== false;
+    if (isDue && fits && !this.#mustBorrow(chosen) && receiver.take(message, chosen)) return true;
     return this.offer(message);
   }
 
@@ -171,12 +179,17 @@ export class GroupBacklog implements Backlog {
     return this.#inMemory.hasJobFor(member) || this.#stored?.hasJobFor(member) === true;
   }
 
+  waitingPerWorker(): number {
+    return Math.ceil(this.messages / Math.max(1, this.roster.local.length));
+  }
+
   owes(clientId: string): boolean {
     return this.#dealers.some(dealer => dealer.owes(clientId));
   }
 
   /** Deals the waiting messages in the next turn. */
   wake(): void {
+    this.#share.forget();
     if (this.#isAwake || this.#dealers.every(({ queue }) => queue.waiting === 0)) return;
     this.#isAwake = true;
     this.#context.clock.defer(() => {
@@ -197,7 +210,8 @@ export class GroupBacklog implements Backlog {
     const isStalled = this.messages > 0 && (local.some(isIdle) || remote.some(isIdle));
     this.stalledSeconds = isStalled && dealt === this.#dealtAtTick ? this.stalledSeconds + 1 : 0;
     this.#dealtAtTick = dealt;
-    this.evenShare = evenShareOf(this.roster, this.messages);
+    this.hoarder = hoarderOf(this.roster);
+    this.hoardedSeconds = this.hoarder === undefined ? 0 : this.hoardedSeconds + 1;
     this.#reviewPinned();
     for (const dealer of this.#dealers) dealer.reviewLaps();
     this.#followLimits();
@@ -228,8 +242,8 @@ export class GroupBacklog implements Backlog {
   }
 
   #isReady(member: Member, message: Message): boolean {
-    if (this.hasJobFor(member)) return false;
-    return hasRoom(member, message.qos) && member.receiver.hasRoomFor?.(message.size) !== false;
+    if (this.hasJobFor(member) || !hasRoom(member, message.qos)) return false;
+    return this.#share.allows(member) && member.receiver.hasRoomFor?.(message.size) !== false;
   }
 
   /** Whether a local member gets messages only as a loan from the stored queue. */
@@ -244,7 +258,7 @@ export class GroupBacklog implements Backlog {
     let best: Member | null = null;
     for (const member of remote) {
       if (mustBeIdle && member.receiver.load > 0) continue;
-      if (best !== null && member.receiver.jobRoom! <= best.receiver.jobRoom!) continue;
+      if (best !== null && member.receiver.load >= best.receiver.load) continue;
       if (this.#isReady(member, message) && accepts(member, message)) best = member;
     }
     return best?.receiver.take(message, best, this.#keepsStored) ?? false;

@@ -12,6 +12,8 @@ export class Roster {
   /** The current members that acknowledge messages, on this home and on the others. */
   readonly local: readonly Member[];
   readonly remote: readonly Member[];
+  /** The other homes that have such a member, and so a backlog of their own. */
+  readonly peers: ReadonlySet<unknown>;
   /** The current members with QoS 0. Nothing shows when they are ready, so they get no backlog. */
   readonly unacknowledging: readonly Member[];
   /** The sessions on this home that acknowledge messages, including those of former members. */
@@ -27,6 +29,7 @@ export class Roster {
     this.all = [...this.current, ...this.former];
     this.local = this.current.filter(({ qos, receiver }) => qos > 0 && !receiver.isRemote);
     this.remote = this.current.filter(({ qos, receiver }) => qos > 0 && receiver.isRemote);
+    this.peers = new Set(this.remote.map(({ receiver }) => receiver.peer));
     this.unacknowledging = this.current.filter(({ qos }) => qos === 0);
     const workers = this.all.filter(({ qos }) => qos > 0).map(({ receiver }) => receiver);
     this.sessions = workers.filter(one => one instanceof Session);
@@ -50,15 +53,6 @@ export function keepsUp(
   for (const member of local)
     if (mayTake(member)) perSecond += (member.receiver as Session).window?.perSecond ?? 0;
   return waiting < perSecond;
-}
-
-/** What each connected worker would hold if they split their messages and the waiting ones evenly. */
-export function evenShareOf({ local, remote, former }: Roster, waiting: number): number {
-  // Messages may wait on another home, which does not say how many.
-  if (waiting === 0 && remote.length > 0) return Number.POSITIVE_INFINITY;
-  const workers = [...local, ...remote, ...former].filter(one => one.receiver.isConnected);
-  const held = workers.reduce((sum, { receiver }) => sum + receiver.load, 0);
-  return Math.ceil((waiting + held) / Math.max(1, workers.length));
 }
 
 /** Whether a member is ready for a message. A QoS 2 message never returns, so it must be sent at once. */

@@ -20,6 +20,14 @@ export interface StalledGroup extends GroupInfo {
   readonly clientId?: string;
 }
 
+/** A worker without a window of its own that holds many jobs, while another worker of its group is idle. */
+export interface HoardingWorker {
+  /** The group's full filter. */
+  readonly filter: string;
+  readonly clientId: string;
+  readonly inflightMessages: number;
+}
+
 export interface MemberInfo {
   readonly clientId: string;
   readonly isConnected: boolean;

@@ -19,6 +19,7 @@ import { eachRetained, type RetainedVisitor } from './each-retained.ts';
 import {
   type GroupInfo,
   groupInfo,
+  type HoardingWorker,
   type MemberInfo,
   membersOf,
   type StalledGroup,
@@ -229,6 +230,15 @@ export class Inspector {
       const { clientId, messages: waitingMessages } = pinned;
       const isPinned = stalledSeconds < secondsMin && clientId !== undefined;
       yield isPinned ? { ...info, clientId, waitingMessages } : info;
+    }
+  }
+
+  /** For each balanced group, the worker that has kept jobs from an idle one for `workerSilenceSeconds`. */
+  *hoardingWorkers(): Generator<HoardingWorker, void, undefined> {
+    const { groups, workerSilenceSeconds } = this.#context;
+    for (const { filter, hoarder, hoardedSeconds } of groups.values()) {
+      if (hoarder === undefined || hoardedSeconds <= workerSilenceSeconds) continue;
+      yield { filter, clientId: hoarder.clientId, inflightMessages: hoarder.inflightMessages };
     }
   }
 

@@ -32,8 +32,8 @@ export interface BrokerOptions {
   /** Which member of a shared subscription gets a message; 'round-robin' by default. */
   readonly sharedStrategy?: SharedStrategyName;
   /**
-   * A worker of a balanced group that acknowledges nothing for this long gets more messages, up to
-   * an even share of the backlog, because it may be waiting for a full batch. Default: 2.
+   * A worker of a balanced group that holds many jobs beside an idle worker for this long is
+   * reported by `inspector.hoardingWorkers`. Default: 2.
    */
   readonly workerSilenceSeconds?: number | undefined;
   /**

@@ -54,6 +54,8 @@ export interface SharedReceiver extends Receiver {
   readonly jobRoom?: number;
   /** A remote receiver's home is linked, and this home's queue for it has room. */
   readonly isReachable?: boolean;
+  /** The home of a remote receiver. */
+  readonly peer?: object;
   /** A remote receiver's session is not stored, although its messages are stored on their way. */
   readonly isInMemory?: boolean;
   /** QoS 1 and 2 messages that are in flight or queued. */

@@ -27,10 +27,12 @@ export interface Backlog {
   readonly lacksStore: boolean;
   /** Whether a waiting message may be for this member. */
   hasJobFor(member: Member): boolean;
+  /** The waiting messages, divided by the workers on this home. */
+  waitingPerWorker(): number;
   /** Gives a QoS 1 or 2 message to a ready member, or queues it. @returns false if it did neither */
   offer(message: Message): boolean;
-  /** Like {@link offer}, for a message that another home has sent to the member `chosen`. */
-  arrive(message: Message, chosen: Member | undefined): boolean;
+  /** Like {@link offer}, for a message that the home `from` has sent to the member `chosen`. */
+  arrive(message: Message, chosen: Member | undefined, from: object): boolean;
   /** A member may have become ready. */
   wake(): void;
 }

@@ -109,10 +109,9 @@ export class Balanced extends LeastInflight {
     // QoS 0 has no acknowledgements, so it does not use up a member's room.
     if (!message?.qos) return super.choose(group);
     let best = -1;
-    let most = 0;
+    let least = Number.POSITIVE_INFINITY;
     for (const { receiver, position } of group.members) {
-      const { jobRoom = 0 } = receiver;
-      if (jobRoom > most) [best, most] = [position, jobRoom];
+      if (receiver.load < least && receiver.jobRoom) [best, least] = [position, receiver.load];
     }
     return best >= 0 ? best : super.choose(group);
   }

@@ -186,7 +186,7 @@ export class LocalInterest {
         yield [number, 0, 0];
         continue;
       }
-      const state = { number, flags: this.#flagsOf(member), load: member.receiver.load };
+      const state = { number, flags: this.#flagsOf(member), load: this.#loadOf(member) };
       this.#members.set(member, state);
       this.#byNumber.set(number, member);
       this.additions += 1;
@@ -204,7 +204,7 @@ export class LocalInterest {
       // The peers forget the refusals of a member that is announced anew.
       if (mayAcceptMore(member, state)) this.count(member, 1);
       const flags = this.#flagsOf(member);
-      const { load } = member.receiver;
+      const load = this.#loadOf(member);
       const isLoadNews = load !== state.load && groups.get(member.filter)?.usesLoads;
       const isRepeated = isRepeatDue && flags >> jobRoomShift > 0;
       if (flags === state.flags && !isLoadNews && !isRepeated) continue;
@@ -256,6 +256,13 @@ export class LocalInterest {
       (receiver.isConnected ? Flag.connected : 0) |
       (receiver.isReady ? Flag.ready : 0)
     );
+  }
+
+  /** A busy worker's load includes its part of this home's backlog, so the peers know all open jobs. */
+  #loadOf(member: Member): number {
+    const { load } = member.receiver;
+    const backlog = this.#table.context.router.groups.get(member.filter)?.backlog;
+    return load > 0 && backlog?.hasJobFor(member) ? load + backlog.waitingPerWorker() : load;
   }
 
   /** The number of a group's messages that the other homes may send to a member. */

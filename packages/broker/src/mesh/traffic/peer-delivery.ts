@@ -238,7 +238,7 @@ export class PeerDelivery {
     // An expiry of 0 reaches connected subscribers on one broker, so a short hop does not count.
     if (ageMs < 1000 || !message.isExpiredInQueue(clock.steadyMs())) {
       if (envelope.plain) this.#offerPlain(message, route, envelope);
-      if (envelope !== plainOnly) this.#offerGroups(message, route, envelope);
+      if (envelope !== plainOnly) this.#offerGroups(from, message, route, envelope);
     } else if (envelope.except === undefined) metrics.messagesDroppedExpired += 1;
     if (isKept) this.#keep(message);
     const sender = lane === Lane.stored ? from.durable : null;
@@ -299,10 +299,10 @@ export class PeerDelivery {
     }
   }
 
-  #offerGroups(message: Message, route: Route, envelope: Envelope): void {
+  #offerGroups(from: Peer, message: Message, route: Route, envelope: Envelope): void {
     const { groups = [], except, hops = 0 } = envelope;
     for (const [filter, number] of groups) {
-      if (!this.#offerHere(message, filter, this.#local.chosen(filter, number)))
+      if (!this.#offerHere(from, message, filter, this.#local.chosen(filter, number)))
         this.#forwarder.place(message, filter, null, hops + 1);
     }
     if (except !== undefined) {
@@ -316,14 +316,14 @@ export class PeerDelivery {
   }
 
   /** Gives a message to the member that its sender has chosen, or to the group's backlog here. */
-  #offerHere(message: Message, filter: string, chosen: Member | undefined): boolean {
+  #offerHere(from: Peer, message: Message, filter: string, chosen: Member | undefined): boolean {
     const { routing } = this.#table;
     const backlog = this.#context.router.groupOf(filter)?.backlog;
     if (backlog && message.qos > 0 && chosen?.qos !== 0) {
       if (chosen?.receiver.accepts?.(message, chosen) === false)
         this.#local.reportRefusal(chosen, message);
       routing.isLocalOnly = true;
-      const isTaken = backlog.arrive(message, chosen);
+      const isTaken = backlog.arrive(message, chosen, from);
       routing.isLocalOnly = false;
       if (isTaken) return true;
     }

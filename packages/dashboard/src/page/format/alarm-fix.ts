@@ -93,6 +93,7 @@ const replacesStep: Readonly<Record<Exclude<AlarmCode, ClusterProblemCode>, bool
   'queue-blocked': true,
   'queue-failing': true,
   'queue-group-stalled': false,
+  'queue-group-hoarded': false,
   'queue-no-worker': true,
   'queue-stalled': true,
   'queue-qos0-worker': false,

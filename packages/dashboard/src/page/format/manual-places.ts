@@ -52,6 +52,7 @@ export const codeSections: Readonly<Partial<Record<AlarmCode, string>>> = {
   'queue-dead-letters': 'guides/work-queues.md#look-after-single-jobs',
   'queue-dead-letters-lost': 'reference/streams.md#bounds',
   'queue-failing': 'guides/work-queues.md#when-most-jobs-fail',
+  'queue-group-hoarded': 'concepts/shared-subscriptions.md#watch-a-backlog',
   'queue-group-stalled': 'concepts/shared-subscriptions.md#watch-a-backlog',
   'queue-no-worker': 'guides/work-queues.md#work-a-queue',
   'queue-qos0-worker': 'guides/work-queues.md#create-a-queue',

@@ -65,9 +65,8 @@ export const deliveryKeys: Keys<DeliveryConfig> = {
   workerSilenceSeconds: {
     type: integer(1, 31_536_000),
     help:
-      'With `balanced`, a worker that acknowledges nothing for this long gets more messages, up to ' +
-      'an even share of the backlog, because it may be waiting for a full batch. Set it above ' +
-      'your longest job, or to 1 if workers acknowledge only full batches. Default: 2.',
+      'With `balanced`, the alarm `queue-group-hoarded` names a worker that has held many jobs for ' +
+      'this long while another was idle. Set it above your longest job. Default: 2.',
   },
   queueFullPolicy: {
     type: oneOf(queueFullPolicies),

@@ -1,0 +1,24 @@
+/** Finds a worker that holds many jobs while another has none. Only a window of its own cures that. */
+import type { Session } from '../session/session.ts';
+import { storedInflightMax } from '../session/session-store.ts';
+import type { Roster } from './roster.ts';
+
+/** A worker may hold this many jobs without a problem. It is Mosquitto's default window. */
+const harmlessJobsMax = 20;
+
+/** The connected worker on this home that holds the most jobs beside an idle worker, if one does. */
+export function hoarderOf({ local, remote }: Roster): Session | undefined {
+  if (![...local, ...remote].some(({ receiver }) => receiver.isConnected && receiver.load === 0))
+    return undefined;
+  let most: Session | undefined;
+  for (const { receiver } of local) {
+    const session = receiver as Session;
+    const { inflightMessages, inflightMax, isConnected, window, context } = session;
+    // A Receive Maximum or a rule has chosen the window of this worker.
+    if (!isConnected || inflightMax < Math.min(context.limits.inflightMax, storedInflightMax))
+      continue;
+    const heldMax = Math.max(harmlessJobsMax, window?.perSecond ?? 0, most?.inflightMessages ?? 0);
+    if (inflightMessages > heldMax) most = session;
+  }
+  return most;
+}
