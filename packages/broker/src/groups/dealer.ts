@@ -5,12 +5,13 @@
  * other. A member that has refused a whole lap is left out until a message comes that it accepts.
  */
 import type { Message } from '../message/message.ts';
+import { isFormerFilter } from '../routing/former-filter.ts';
 import type { Member } from '../routing/subscription.ts';
 import { Session } from '../session/session.ts';
 import type { EvenShare } from './even-share.ts';
 import type { GroupContext } from './group-context.ts';
 import type { JobQueue } from './job-queue.ts';
-import { hasRoom, keepsUp, type Roster } from './roster.ts';
+import { accepts, hasRoom, keepsUp, type Roster } from './roster.ts';
 
 /** Upper bounds on what is dealt before other work gets a turn. */
 const stepMessagesMax = 1000;
@@ -101,7 +102,10 @@ export class Dealer {
       () => this.#nextReady(roster, () => true) !== undefined,
       message => {
         const isTaken = (member: Member): boolean =>
-          hasRoom(member, message.qos) && this.#give(message, member);
+          hasRoom(member, message.qos) &&
+          // A former member may discard what it gets, so it gets nothing that another member could take.
+          !(isFormerFilter(member.filter) && roster.hasWorkerFor(message)) &&
+          this.#give(message, member);
         return this.#nextReady(roster, isTaken) !== undefined || this.#passOver(roster, message);
       },
     );
@@ -214,11 +218,6 @@ export class Dealer {
     }
     return true;
   }
-}
-
-/** Whether a member has the right to a message and can take its size, as far as this home knows. */
-export function accepts(member: Member, message: Message): boolean {
-  return member.receiver.accepts?.(message, member) !== false;
 }
 
 /** Lets a worker's other groups go first at its next acknowledgement. */

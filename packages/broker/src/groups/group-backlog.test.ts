@@ -207,17 +207,53 @@ for (const [home, disk] of [
       deepEqual(await shop.work(last, 40), numbers(28));
     });
 
-    test('a worker that has unsubscribed gets the backlog, and no later message', async () => {
+    for (const state of ['busy', 'offline'])
+      test(`a worker that has unsubscribed gets nothing that a ${state} member could take`, async () => {
+        const shop = await open();
+        const leaving = await shop.worker('leaving', home);
+        let other = await shop.worker('other', 'a');
+        await shop.world.clock.advance(100);
+        await shop.send(20);
+        if (state === 'offline') other.stream.destroy();
+        await shop.leave(leaving);
+        const held = await shop.work(leaving, 40);
+        equal(held.length, 2);
+        if (state === 'offline') other = await shop.connect('other', 'a');
+        deepEqual(sorted([...held, ...(await shop.work(other))]), numbers(20));
+      });
+
+    test('a fast worker that unsubscribes returns its unsent jobs at once', async () => {
       const shop = await open();
-      const leaving = await shop.worker('leaving', home);
-      const stuck = await shop.worker('stuck', 'a');
-      await shop.world.clock.advance(100);
+      const leaving = await shop.worker('leaving', 'a');
+      await shop.send(100);
+      await shop.work(leaving, 1);
       await shop.send(20);
+      const other = await shop.worker('other', home, { receiveMaximum: 1 });
+      await shop.leave(leaving);
+      deepEqual(await shop.work(leaving, 1), ['0', '1']);
+      deepEqual(await shop.work(other), numbers(20).slice(2));
+    });
+
+    test('a worker that has unsubscribed gets the backlog that no other may take, and no later message', async () => {
+      const shop = await open({ hooks });
+      const leaving = await shop.worker('leaving', 'a');
+      await shop.worker('only-x', home);
+      await shop.send(20);
+      await shop.world.clock.advance(1000);
       await shop.leave(leaving);
       await shop.send(30, {}, 20);
       const done = await shop.work(leaving);
-      deepEqual([done.length, Number(done.at(-1))], [18, 19]);
-      deepEqual(sorted([...done, ...(await shop.work(stuck))]), numbers(30));
+      ok(done.length > 2 && Number(done.at(-1)) < 20, `${done}`);
+    });
+
+    test('a former membership is hidden, and ends after a minute without work', async () => {
+      const shop = await open();
+      const leaving = await shop.worker('leaving', home);
+      const other = await shop.worker('other', 'a');
+      await shop.send(20);
+      await shop.leave(leaving);
+      await shop.work(leaving);
+      await shop.work(other);
       const broker = shop.world.brokers.get(home)!;
       const clientId = shop.world.keyOn(home, 'leaving');
       deepEqual([...broker.inspector.subscriptions(clientId)!], []);

@@ -15,13 +15,13 @@ import type { Backlog } from '../routing/shared-group.ts';
 import type { Member } from '../routing/subscription.ts';
 import { Session } from '../session/session.ts';
 import { WorkerWindow } from '../session/worker-window.ts';
-import { accepts, Dealer } from './dealer.ts';
+import { Dealer } from './dealer.ts';
 import { EvenShare } from './even-share.ts';
 import type { GroupContext } from './group-context.ts';
 import { hoarderOf } from './hoarding.ts';
 import { MemoryJobs, StoredJobs } from './job-queue.ts';
 import { type PinnedJobs, pinnedJobsOf } from './pinned-jobs.ts';
-import { hasRoom, keepsUp, Roster } from './roster.ts';
+import { accepts, hasRoom, keepsUp, Roster } from './roster.ts';
 
 export class GroupBacklog implements Backlog {
   readonly filter: string;

@@ -8,7 +8,6 @@ import { GroupBacklog } from './group-backlog.ts';
 import type { GroupContext } from './group-context.ts';
 import { createRecord, removeRecord, restoreRecords } from './group-records.ts';
 import { JobReturns } from './job-returns.ts';
-import { hasRoom } from './roster.ts';
 
 /** While a member moves between homes, its group may seem empty for a moment. */
 const emptySecondsMax = 5;
@@ -74,6 +73,7 @@ export class GroupTable {
     const backlog = this.#backlogs.get(member.filter)!;
     const hasWork = !backlog.isEmpty || backlog.roster.sessions.some(({ load }) => load > 0);
     if (!hasWork && this.#context.homes?.isAlone !== false) return undefined;
+    this.#context.clock.defer(() => this.#returns.returnUnsent(member.receiver));
     return this.#addFormer(member.receiver, member.filter, member);
   }
 
@@ -91,8 +91,7 @@ export class GroupTable {
       const { sessions, local, remote, former } = backlog.roster;
       for (const session of sessions) workers.add(session);
       for (const { receiver } of local) returning.add(receiver as Session);
-      // A former member keeps its messages until another worker is ready for them.
-      if (former.length > 0 && [...local, ...remote].some(one => hasRoom(one, 1)))
+      if (former.length > 0 && local.length + remote.length > 0)
         for (const session of sessions) returning.add(session);
       for (const member of former) this.#reviewFormer(backlog, member);
       void this.#open(backlog);
@@ -221,6 +220,9 @@ export class GroupTable {
     const options = { qos: 1, noLocal: false, retainAsPublished: false, identifier: 0 } as const;
     if (!isMember && filter.length <= filterLengthMax) void this.#addFormer(from, filter, options);
     const backlog = this.#backlogs.get(filter);
+    // A former member keeps a job that no other member could take.
+    const isFormer = isMember && from.subscriptions.get(filter) === undefined;
+    if (isFormer && !backlog?.roster.hasWorkerFor(message)) return false;
     return backlog?.takesMessages === true && backlog.add(message);
   }
 }

@@ -154,7 +154,7 @@ for (const home of ['a', 'b']) {
     deepEqual(sorted([...first, ...(await shop.work(worker))]), numbers(12));
   });
 
-  test(`a former member on home ${home} keeps its claim over a restart, and gets nothing newer`, async () => {
+  test(`a former member on home ${home} gets the backlog after a restart, once the last member has gone`, async () => {
     const shop = await Workshop.open();
     const leaving = await shop.worker('leaving', home);
     await shop.worker('stuck', 'a');
@@ -163,8 +163,11 @@ for (const home of ['a', 'b']) {
     await shop.leave(leaving);
     await shop.send(30, {}, 20);
     await shop.restart();
-    const done = await shop.work(await shop.connect('leaving', home));
-    deepEqual([done.length, done.at(-1)], [18, '19']);
+    const back = await shop.connect('leaving', home);
+    const held = await shop.work(back);
+    ok(held.length <= 2, `${held}`);
+    shop.world.brokers.get('a')!.endSession(shop.world.keyOn('a', 'stuck'));
+    deepEqual(sorted([...held, ...(await shop.work(back))]), numbers(30));
   });
 }
 

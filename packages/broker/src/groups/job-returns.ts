@@ -36,6 +36,12 @@ export class JobReturns {
       if (this.#mustReturn(session) && !this.#busy.has(session)) void this.#run(session);
   }
 
+  /** Takes back the unsent messages of a worker that has unsubscribed, however fast it is. */
+  returnUnsent(session: Session): void {
+    if (session.queue.length > 0 && this.#mayReturn(session) && !this.#busy.has(session))
+      void this.#run(session, true);
+  }
+
   #mayReturn({ clientId }: Session): boolean {
     const { durability, homes } = this.#context;
     // A session that has begun to move to another home is being copied, and must not change.
@@ -51,12 +57,12 @@ export class JobReturns {
     return (isWaiting && queue.length > keptMax) || isAbandoned(session);
   }
 
-  async #run(session: Session): Promise<void> {
+  async #run(session: Session, returnsAll = false): Promise<void> {
     this.#busy.set(session, () => {});
     // The engine itself reports a failed read.
     while ((await this.#step(session).catch(() => 0)) > 0) {
       await new Promise<void>(next => this.#context.clock.defer(next));
-      if (!this.#mustReturn(session)) break;
+      if (!returnsAll && !this.#mustReturn(session)) break;
     }
     this.#busy.delete(session);
   }

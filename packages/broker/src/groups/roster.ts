@@ -1,4 +1,5 @@
 /** The members of one group on all homes, sorted by how they get messages. It never changes. */
+import type { Message } from '../message/message.ts';
 import { formerFilterOf } from '../routing/former-filter.ts';
 import type { Member } from '../routing/subscription.ts';
 import { Session } from '../session/session.ts';
@@ -37,6 +38,11 @@ export class Roster {
       durability !== null && workers.some(one => one.isDurable && !one.isInMemory);
     this.needsStore = durability !== null && workers.some(one => one.isDurable);
   }
+
+  /** Whether a current member could take a waiting message, now or when it is ready or back. */
+  hasWorkerFor(message: Message): boolean {
+    return this.current.some(one => one.qos > 0 && accepts(one, message));
+  }
 }
 
 /**
@@ -60,4 +66,9 @@ export function hasRoom({ receiver, qos }: Member, messageQos: number): boolean 
   if (!receiver.jobRoom) return false;
   if (qos < 2 || messageQos < 2 || !(receiver instanceof Session)) return true;
   return receiver.load + receiver.window!.promised < receiver.inflightMax;
+}
+
+/** Whether a member has the right to a message and can take its size, as far as this home knows. */
+export function accepts(member: Member, message: Message): boolean {
+  return member.receiver.accepts?.(message, member) !== false;
 }
