@@ -29,7 +29,7 @@ test('Prometheus has data for every panel and raises the alerts', async () => {
     [storage]\ndataDir = "@/data"
     [[flows]]\nname = "copy"\nfrom = "a"\nto = "b"`);
   const client = await site.connect('client');
-  await client.subscribeAsync('b');
+  await client.subscribeAsync(['b', '$share/workers/jobs']);
   await client.publishAsync('a', '1', { qos: 1 });
   await assert.rejects(client.publishAsync('$SYS/a', '', { qos: 1 }));
   await using threaded = new Site();

@@ -5,6 +5,7 @@ import type { AdminSystem } from '../admin-system.ts';
 import { alarmMetrics } from './alarm-metrics.ts';
 import { brokerMetrics } from './broker-metrics.ts';
 import { flowMetrics, measuredFlows } from './flow-metrics.ts';
+import { groupMetrics, measuredGroups } from './group-metrics.ts';
 import { homeMetrics } from './home-metrics.ts';
 import { measuredMessages, messageMetrics, versionNames } from './message-metrics.ts';
 import {
@@ -41,11 +42,11 @@ const totalMetrics: readonly TotalMetric[] = [
     ({ sessionsDurable }) => sessionsDurable,
   ],
   [
-    info('godwit_queued_messages', 'gauge', 'Messages waiting in sessions.'),
+    info('godwit_queued_messages', 'gauge', 'Messages waiting in sessions and for groups.'),
     ({ queuedMessages }) => queuedMessages,
   ],
   [
-    info('godwit_queued_bytes', 'gauge', 'Bytes of messages waiting in sessions.'),
+    info('godwit_queued_bytes', 'gauge', 'Bytes of messages waiting in sessions and for groups.'),
     ({ queuedBytes }) => queuedBytes,
   ],
   [
@@ -133,6 +134,7 @@ export function metricInfos(): readonly MetricInfo[] {
     ...statInfos,
     ...flowMetrics,
     ...streamMetrics,
+    ...groupMetrics,
     ...tenantMetrics,
     ...homeMetrics,
     ...alarmMetrics,
@@ -187,6 +189,7 @@ export async function measure(
     ...measuredStats({ ...engineStats(), ...serverStats() }),
     ...measuredFlows(flows?.()?.list() ?? []),
     ...measuredTenants(broker),
+    ...measuredGroups(broker),
     ...measuredStreams(broker, clock.wallMs()),
     ...processMetrics.map(([info, of]) => measurement(info, of({ broker, process, version }))),
   ];

@@ -8,7 +8,7 @@ export interface Totals {
   /** Clients that are connected, by protocol version. */
   readonly clients: Record<ProtocolVersion, number>;
   readonly sessionsDurable: number;
-  /** QoS 1 and 2 messages that are queued in sessions. */
+  /** QoS 1 and 2 messages that are queued in sessions, or wait for a balanced group. */
   readonly queuedMessages: number;
   readonly queuedBytes: number;
   /** Messages with QoS 1 and 2 that were sent and are not acknowledged. */
@@ -50,6 +50,10 @@ export async function totalsOf(
     if (session.will !== null) wills += 1;
     seen += 1;
     if (seen % countedAtOnce === 0) await new Promise<void>(next => clock.defer(next));
+  }
+  for (const { messages, holders } of context.groups.values()) {
+    queuedMessages += messages;
+    for (const { queue } of holders) queuedBytes += queue.bytes;
   }
   return {
     clients,

@@ -41,6 +41,35 @@ test('a backlog beside an idle worker is in the list of groups, and raises an al
   partialDeepStrictEqual(items, [{ filter, members: 2, load: 6, waitingMessages: 5 }]);
 });
 
+test('a backlog counts in the totals, and each group has a series until there are too many', async () => {
+  await using homes = await TestHomes.start('[delivery]\nsharedStrategy = "balanced"\n');
+  const options = { qos: 1, noLocal: false, retainAsPublished: false, retainHandling: 0 } as const;
+  const idle = Array.from({ length: 105 }, (_, at) => `$share/${at}/idle`);
+  const clientId = homes.keyAt(0);
+  const worker = await homes.open(clientId);
+  await worker.connect({ clientId, keepAlive: 0, properties: { receiveMaximum: 1 } });
+  const subscriptions = [...idle, '$share/workers/jobs'].map(filter => ({ filter, ...options }));
+  worker.send({ type: PacketType.subscribe, packetId: 1, subscriptions });
+  await worker.expect(PacketType.suback);
+  const message = { topic: 'jobs', payload, qos: 1, retain: false } as const;
+  const { broker } = homes.servers[0];
+  await broker.publishDurably(Array.from({ length: 6 }, () => message));
+  await eventually(async () => {
+    const { queuedMessages, queuedBytes, inflightMessages } = await broker.inspector.totals();
+    deepEqual([queuedMessages, Math.floor(queuedBytes / 200), inflightMessages], [5, 5, 1]);
+  });
+  const text = await (await fetch(`${homes.adminUrl}/metrics`)).text();
+  const values = (name: string, label: string) =>
+    text
+      .split('\n')
+      .filter(line => line.startsWith(`godwit_${name}{`) && line.includes(label))
+      .map(line => Number(line.split(' ').at(-1)));
+  deepEqual(values('group_waiting_messages', 'workers/jobs'), [5]);
+  deepEqual(values('group_open_messages', 'workers/jobs'), [6]);
+  deepEqual(values('group_connected_members', 'group="other"'), [6]);
+  deepEqual(values('group_open_messages', '').length, 101);
+});
+
 test("a first home without flows shows another home's leftover part", async () => {
   await using homes = await TestHomes.start();
   const { broker } = homes.servers[1];
