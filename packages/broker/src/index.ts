@@ -63,7 +63,7 @@ export type {
   ReceiveFilter,
 } from './hooks/hooks.ts';
 export type { QueueAlarm } from './hooks/queue-alarm.ts';
-export type { GroupInfo, HoardingWorker, MemberInfo } from './inspect/group-info.ts';
+export type { GroupInfo, HoardingWorker, MemberInfo, RightWaitInfo } from './inspect/group-info.ts';
 export { Inspector } from './inspect/inspector.ts';
 export type { LargeHolder } from './inspect/largest-holders.ts';
 export type { OfflineClient } from './inspect/offline-clients.ts';

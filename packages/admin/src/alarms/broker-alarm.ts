@@ -288,6 +288,14 @@ const kinds: { readonly [Code in BrokerAlarmCode]: AlarmKind<Code> } = {
     nextStep:
       'set its Receive Maximum to the number of jobs that it does at once; for MQTT 3, set inflightMax in an entry of [[clientLimits]], or lower limits.inflightMax',
   },
+  'queue-group-right-missing': {
+    name: 'queue',
+    severity: 'warning',
+    message: ({ group, count }) =>
+      `the backlog (${count}) of the group "${group}" waits for a right that its workers have lost`,
+    nextStep:
+      'correct the rule that "godwit ctl refused" names; the forbidden messages are dropped after a day',
+  },
   'queue-no-worker': {
     name: 'queue',
     severity: 'warning',
@@ -328,6 +336,14 @@ const kinds: { readonly [Code in BrokerAlarmCode]: AlarmKind<Code> } = {
       `the client ${JSON.stringify(client)} has been offline for more than a day, and its queue of ${count.toLocaleString('en')} messages keeps growing`,
     nextStep: ({ client, mountPoint }) =>
       `if the client is gone for good, run "godwit ctl end ${shellWord(client)}${mountPoint ? ` --mount-point ${shellWord(mountPoint)}` : ''}"; limits.sessionExpiryMaxSeconds makes sessions expire by themselves`,
+  },
+  'session-right-missing': {
+    name: 'session',
+    severity: 'warning',
+    message: ({ client, count }) =>
+      `the queue (${count}) of the client ${JSON.stringify(client)} waits for a right that the client has lost`,
+    nextStep:
+      'correct the rule that "godwit ctl refused" names; the forbidden messages are dropped after a day, or once they have held up allowed messages for 30 seconds',
   },
   'site-away': {
     name: 'site',

@@ -38,6 +38,7 @@ const sentences: Readonly<Record<Exclude<AlarmCode, 'limit-hit'>, string>> = {
   'queue-group-stalled': 'the group {group} had a backlog that its idle workers did not get',
   'queue-group-hoarded':
     'the worker {client} held many jobs of the group {group} beside an idle worker',
+  'queue-group-right-missing': 'the backlog of the group {group} waited for a right',
   'queue-no-worker': 'the queue {queue} had waiting jobs and no worker',
   'queue-qos0-worker': 'a worker took jobs of the queue {queue} with QoS 0',
   'queue-almost-full': 'the queue {queue} was full or almost full',
@@ -45,6 +46,7 @@ const sentences: Readonly<Record<Exclude<AlarmCode, 'limit-hit'>, string>> = {
   'queue-dead-letters-lost': 'the queue {queue} deleted dead letters to free space',
   'session-abandoned':
     'the client {client} was offline for a long time, while its queue kept growing',
+  'session-right-missing': 'the queue of the client {client} waited for a right',
   'site-away': 'the site {user} was offline',
   'stream-deletes-early': 'the stream {stream} was full, and deleted messages before their time',
   'tenant-offline': 'many clients of the tenant {mountPoint} were offline',

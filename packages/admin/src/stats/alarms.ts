@@ -1,6 +1,6 @@
 /** The one list of problems: limits that were hit, a full disk, a paused flow, a node that is down. */
 
-import type { QueueInfo } from '@godwit/broker';
+import type { QueueInfo, RightWaitInfo } from '@godwit/broker';
 import { spreadOver } from '@godwit/broker/internal';
 import type { AdminSystem } from '../admin-system.ts';
 import type { Alarm } from '../alarms/alarm.ts';
@@ -22,7 +22,8 @@ import { streamAlarms } from './stream-alarms.ts';
 const recentSamples = 60;
 /** An idle worker gets a waiting message within five seconds, so twice that time is a fault. */
 const stalledSecondsMax = 10;
-const groupAlarmsMax = 20;
+/** Upper bound on the groups or clients that the alarms of one kind name. */
+const namedMax = 20;
 
 export function alarmsOf(system: AdminSystem, stats: Stats): readonly Alarm[] {
   const { inspector, load } = system.broker;
@@ -43,6 +44,7 @@ export function alarmsOf(system: AdminSystem, stats: Stats): readonly Alarm[] {
   for (const alarm of system.flows?.()?.alarms() ?? []) alarms.push({ name: 'flow', ...alarm });
   alarms.push(...system.broker.queues.list().flatMap(queueAlarms));
   alarms.push(...groupAlarms(system));
+  alarms.push(...inspector.rightWaits().take(namedMax).map(rightAlarm));
   alarms.push(...system.broker.streams.list().flatMap(streamAlarms));
   const counts = hits(stats);
   alarms.push(...takeMemoryAlarms(counts, system.broker));
@@ -106,7 +108,15 @@ function groupAlarms({ broker: { inspector } }: AdminSystem): Alarm[] {
     .map(({ filter: group, clientId: client, inflightMessages: count }) =>
       brokerAlarm('queue-group-hoarded', { group, client, count }),
     );
-  return [...stalled.take(groupAlarmsMax), ...hoarded.take(groupAlarmsMax)];
+  return [...stalled.take(namedMax), ...hoarded.take(namedMax)];
+}
+
+function rightAlarm(wait: RightWaitInfo): Alarm {
+  const { messages: count } = wait;
+  if ('filter' in wait)
+    return brokerAlarm('queue-group-right-missing', { group: wait.filter, count });
+  const { clientId: client, mountPoint } = wait;
+  return brokerAlarm('session-right-missing', { client, count, ...(mountPoint && { mountPoint }) });
 }
 
 function queueAlarms(info: QueueInfo): Alarm[] {

@@ -152,6 +152,16 @@ export class Connection extends ReadingSide implements StreamHandlers, Outlet {
     }
   }
 
+  waitsForRight(): boolean {
+    try {
+      return this.access.waitsForRight?.(hookClient(this.client), 'subscription') === true;
+    } catch (error) {
+      // Deferred, because the report may publish or disconnect in the middle of a delivery.
+      queueMicrotask(() => this.context.hookRunner.failed('waitsForRight', this.client, error));
+      return false;
+    }
+  }
+
   /** Starts reading. If the stream is already closed, `onClosed` is called at once. */
   start(): void {
     this.allowSilenceMs(this.context.wheel, this.context.limits.connectTimeoutMs);

@@ -22,6 +22,7 @@ import type { BroadcastCache } from './broadcast-cache.ts';
 import { DeliveryList } from './delivery-list.ts';
 import { type QueueQuotas, storedMessageBytes } from './queue-quotas.ts';
 import { returnStored } from './return-stored.ts';
+import { someStored } from './search-stored.ts';
 import { isSharedPlace, offsetOf, packetIdOf, placeOf, qosOf } from './stored-delivery.ts';
 
 /** A durable session as its queue sees it. */
@@ -53,6 +54,9 @@ let fetched: { queue: StoredQueue; at: number; bytes: Uint8Array } | null = null
 /** All queues share this view, because entries are read one at a time. */
 const view = new EntryView();
 
+/** Whether the client may receive the message that was admitted last. It is sent right afterwards. */
+let isAllowed = true;
+
 /** A queue asks the memory budget at least each time that it has grown by this many messages. */
 const memoryStep = 64;
 
@@ -74,7 +78,7 @@ export class StoredQueue implements SessionQueue {
   #returnedUpTo: number;
   /** Sending is paused while an entry is read from the disk, and while messages return to groups. */
   #isPaused: boolean;
-  /** Packet identifier of the resend that waits for the disk or for room; 0 for none. */
+  /** Packet identifier of the resend that waits for the disk, a right or room; 0 for none. */
   #stalledId: number;
 
   constructor(session: QueueOwner, parts: QueueParts, ledger: QueueLedger) {
@@ -183,7 +187,7 @@ export class StoredQueue implements SessionQueue {
       this.waiting.length === 0 &&
       outlet !== null &&
       this.#canSend(outlet, number) &&
-      this.#isAdmitted(entry)
+      this.#isAdmitted(entry, false)
     ) {
       this.#send(outlet, entry, number, at, place);
       return;
@@ -201,6 +205,10 @@ export class StoredQueue implements SessionQueue {
     broadcasts.offer(entry, at, offsetOf(place));
     entry.readMessage();
     return entry.message;
+  }
+
+  some(test: (message: Message) => boolean, includesInflight: boolean): Promise<boolean> {
+    return someStored(this.#session, this.waiting, this.#parts.log, test, includesInflight);
   }
 
   dropOldest(): boolean {
@@ -251,7 +259,7 @@ export class StoredQueue implements SessionQueue {
     const { waiting } = this;
     while (waiting.length > 0 && this.#canSend(outlet, waiting.number)) {
       const { number, at, place } = waiting;
-      if (!this.#read(at, offsetOf(place))) return;
+      if (!this.#read(at, offsetOf(place), false)) return;
       waiting.shift();
       this.#send(outlet, view, number, at, place);
     }
@@ -272,7 +280,7 @@ export class StoredQueue implements SessionQueue {
       if (delivery === undefined) continue;
       if (outbound.stateOf(id) === OutboundState.awaitingPubcomp) {
         outlet.acknowledge(PacketType.pubrel, id, 0);
-      } else if (!outlet.isFull && this.#read(delivery.at, offsetOf(delivery.place))) {
+      } else if (!outlet.isFull && this.#read(delivery.at, offsetOf(delivery.place), true)) {
         this.#write(outlet, view, delivery, id, true);
       } else {
         this.#stalledId = id;
@@ -398,9 +406,18 @@ export class StoredQueue implements SessionQueue {
     return outbound.stateOf(packetIdOf(number)) === OutboundState.free;
   }
 
-  #isAdmitted(entry: EntryView): boolean {
+  /** Whether a message need wait neither for its right nor for memory. */
+  #isAdmitted(entry: EntryView, isResend: boolean): boolean {
+    const session = this.#session;
+    const { large, clock } = session.context;
+    const { message } = entry;
     entry.readMessage();
-    return this.#session.context.large.admits(this.#session, entry.message);
+    isAllowed = session.mayReceive(message);
+    if (!isAllowed && (isResend || !message.isExpiredInQueue(clock.steadyMs()))) {
+      const groupFilter = isResend && entry.qos === 2 ? null : entry.share;
+      if (session.waitsForRight(message, groupFilter, isResend)) return false;
+    }
+    return large.admits(session, message);
   }
 
   #send(outlet: Outlet, entry: EntryView, number: number, at: number, place: number): void {
@@ -435,7 +452,6 @@ export class StoredQueue implements SessionQueue {
     // A crash may have lost the record of a first copy, and Paho for Go drops a repeat only if it has DUP.
     const isDup = isAgain || (qos === 2 && delivery.at <= (this.#parts.log.uncertainUpTo ?? 0));
     const header = isQos0 ? publishHeader(0, retain, false) : publishHeader(qos, retain, isDup);
-    const isAllowed = this.#session.mayReceive(message);
     const isSent = isAllowed && outlet.publish(message, header, isQos0 ? 0 : id, identifiers);
     if (isSent && !isQos0) return;
     // Treat the message as delivered. Another member may get it, unless QoS 2 has begun.
@@ -454,8 +470,8 @@ export class StoredQueue implements SessionQueue {
     this.#ledger.progressed();
   }
 
-  /** Loads a target into {@link view}. @returns false if sending has to wait for the disk or for memory */
-  #read(at: number, offset: number): boolean {
+  /** Loads a target into {@link view}. @returns false if sending has to wait for the disk, a right or memory */
+  #read(at: number, offset: number, isResend: boolean): boolean {
     const { large, memory } = this.#session.context;
     if (large.holds(this.#session)) return false;
     const { broadcasts, log } = this.#parts;
@@ -468,7 +484,7 @@ export class StoredQueue implements SessionQueue {
       if (excerpt === undefined) view.targetAt(offset);
       else view.nextTarget();
       releaseSoon(view, bytes.length);
-      return this.#isAdmitted(view);
+      return this.#isAdmitted(view, isResend);
     }
     this.#isPaused = true;
     const { outlet } = this.#session;

@@ -33,6 +33,8 @@ export class Dealer {
   readonly queue: JobQueue;
   /** The messages that members have taken, which shows progress. */
   dealt = 0;
+  /** False once the messages that no member may receive have waited long enough for a right. */
+  mayWait = true;
   readonly #context: GroupContext;
   readonly #shareName: string;
   readonly #share: EvenShare;
@@ -42,6 +44,8 @@ export class Dealer {
   /** For each member that joined later, the newest message that was meant for the others. */
   readonly #joinedAfter = new WeakMap<Member, number>();
   #turn = 0;
+  /** A message that no member may receive, and the number of the newest such message. */
+  #forbidden: { readonly message: Message; upTo: number } | null = null;
 
   constructor(context: GroupContext, filter: string, queue: JobQueue, share: EvenShare) {
     this.#share = share;
@@ -84,6 +88,15 @@ export class Dealer {
     this.#owedUpTo = new Map(owed);
   }
 
+  /** Whether messages still wait for a right that no member has. Call this once a second. */
+  reviewForbidden({ all }: Roster): boolean {
+    if (this.#forbidden === null) return false;
+    const { message, upTo } = this.#forbidden;
+    if (this.queue.oldestNumber > upTo || all.some(one => accepts(one, message)))
+      this.#forbidden = null;
+    return this.#forbidden !== null;
+  }
+
   /** Gives a member another lap if it may have other rights now. Call this once a second. */
   reviewLaps(): void {
     const nowMs = this.#context.clock.monotonicMs();
@@ -103,8 +116,7 @@ export class Dealer {
       message => {
         const isTaken = (member: Member): boolean =>
           hasRoom(member, message.qos) &&
-          // A former member may discard what it gets, so it gets nothing that another member could take.
-          !(isFormerFilter(member.filter) && roster.hasWorkerFor(message)) &&
+          (!isFormerFilter(member.filter) || this.#isLeftToFormer(roster, message)) &&
           this.#give(message, member);
         return this.#nextReady(roster, isTaken) !== undefined || this.#passOver(roster, message);
       },
@@ -144,7 +156,7 @@ export class Dealer {
 
   /** @param place takes the next message out of its place, or returns false to end the step */
   #step(roster: Roster, hasTaker: () => boolean, place: (message: Message) => boolean): boolean {
-    const { clock, homes, metrics, router } = this.#context;
+    const { clock, metrics, router } = this.#context;
     const { queue } = this;
     for (let [count, bytes] = [0, 0]; count < stepMessagesMax && bytes < stepBytesMax; count += 1) {
       const message = queue.waiting > 0 && hasTaker() ? queue.peek() : null;
@@ -154,12 +166,29 @@ export class Dealer {
         queue.drop();
         metrics.messagesDroppedExpired += 1;
         router.onSharedDrop?.('expired', this.#shareName, message.topic);
-      } else if (!roster.all.some(one => accepts(one, message)) && homes?.knowsAll !== false) {
+      } else if (this.#isUnwanted(roster, message)) {
         queue.drop();
         router.dropShared(this.#shareName, message);
       } else if (!place(message)) return false;
     }
     return true;
+  }
+
+  /** Whether no member can take a message, and none waits for the right to it. */
+  #isUnwanted(roster: Roster, message: Message): boolean {
+    if (roster.all.some(one => accepts(one, message)) || this.#context.homes?.knowsAll === false)
+      return false;
+    if (!this.mayWait || !roster.waitsForRight(message)) return true;
+    this.#forbidden ??= { message: message.copy(), upTo: 0 };
+    // The message is about to go to the end of the queue.
+    this.#forbidden.upTo = this.queue.lastNumber + 1;
+    return false;
+  }
+
+  /** A former member may discard what it gets, so it gets nothing that another member could take. */
+  #isLeftToFormer(roster: Roster, message: Message): boolean {
+    const knowsAll = this.#context.homes?.knowsAll !== false;
+    return knowsAll && !roster.hasSuspended && !roster.hasWorkerFor(message);
   }
 
   /** The first ready member that passes `test`: on this home in turn, then on others, then a former. */

@@ -13,6 +13,7 @@ import type { Message } from '../message/message.ts';
 import { isFormerFilter } from '../routing/former-filter.ts';
 import type { Backlog } from '../routing/shared-group.ts';
 import type { Member } from '../routing/subscription.ts';
+import { rightWaitMsMax } from '../session/right-wait.ts';
 import { Session } from '../session/session.ts';
 import { WorkerWindow } from '../session/worker-window.ts';
 import { Dealer } from './dealer.ts';
@@ -35,6 +36,8 @@ export class GroupBacklog implements Backlog {
   hoarder: Session | undefined;
   /** For how long the group has had such a worker. */
   hoardedSeconds = 0;
+  /** The monotonic time since which messages have waited for a right that no member has; or null. */
+  rightWaitSinceMs: number | null = null;
   /** The last attempt to create the stored queue has failed, so the members' own queues stand in. */
   isStoreRefused = false;
   readonly #context: GroupContext;
@@ -87,6 +90,11 @@ export class GroupBacklog implements Backlog {
 
   get takesMessages(): boolean {
     return this.#isBalanced && this.roster.sessions.length > 0;
+  }
+
+  /** Whether this home keeps the group's waiting messages, instead of giving them away. */
+  get keepsMessages(): boolean {
+    return this.takesMessages || (this.#isBalanced && this.roster.suspended.length > 0);
   }
 
   get lacksStore(): boolean {
@@ -169,7 +177,9 @@ export class GroupBacklog implements Backlog {
 
   /** Queues a message. @returns false if the queue is full, or not stored yet */
   add(message: Message): boolean {
-    const dealer = this.roster.needsStore || this.#keepsStored ? this.#stored : this.#inMemory;
+    const { needsStore, hasSuspended } = this.roster;
+    const isStored = needsStore || this.#keepsStored || (hasSuspended && this.#stored !== null);
+    const dealer = isStored ? this.#stored : this.#inMemory;
     if (!dealer?.add(message)) return false;
     if (dealer === this.#inMemory) this.wake();
     return true;
@@ -195,10 +205,10 @@ export class GroupBacklog implements Backlog {
     this.#context.clock.defer(() => {
       this.#isAwake = false;
       if (this.#context.durability?.isRecovered === false) return;
-      const { roster, takesMessages } = this;
+      const { roster, keepsMessages } = this;
       for (const { outlet } of roster.sessions) this.#wakeAfter(outlet?.openRequests?.answered);
       for (const dealer of this.#dealers)
-        if (takesMessages ? dealer.deal(roster) : dealer.flush(roster)) this.wake();
+        if (keepsMessages ? dealer.deal(roster) : dealer.flush(roster)) this.wake();
     });
   }
 
@@ -213,6 +223,7 @@ export class GroupBacklog implements Backlog {
     this.hoarder = hoarderOf(this.roster);
     this.hoardedSeconds = this.hoarder === undefined ? 0 : this.hoardedSeconds + 1;
     this.#reviewPinned();
+    this.#reviewRightWait();
     for (const dealer of this.#dealers) dealer.reviewLaps();
     this.#followLimits();
     this.wake();
@@ -220,6 +231,18 @@ export class GroupBacklog implements Backlog {
 
   discard(): void {
     for (const dealer of this.#dealers) dealer.discard();
+  }
+
+  #reviewRightWait(): void {
+    const { roster } = this;
+    const areAllSuspended = roster.all.length === 0 && roster.hasSuspended;
+    const forbidden = this.#dealers.filter(dealer => dealer.reviewForbidden(roster));
+    const isWaiting = this.messages > 0 && (areAllSuspended || forbidden.length > 0);
+    const nowMs = this.#context.clock.monotonicMs();
+    this.rightWaitSinceMs = isWaiting ? (this.rightWaitSinceMs ?? nowMs) : null;
+    const isOver = nowMs - (this.rightWaitSinceMs ?? nowMs) >= rightWaitMsMax;
+    for (const dealer of this.#dealers) dealer.mayWait = !isOver;
+    if (isOver && areAllSuspended) this.discard();
   }
 
   #reviewPinned(): void {

@@ -1,13 +1,13 @@
 /** The backlogs of this home's balanced groups, with the rules for their creation and their end. */
 import type { Message } from '../message/message.ts';
 import { formerFilterOf, subscribedFilterOf } from '../routing/former-filter.ts';
-import type { Receiver } from '../routing/receiver.ts';
 import type { Subscription, SubscriptionOptions } from '../routing/subscription.ts';
 import { Session } from '../session/session.ts';
 import { GroupBacklog } from './group-backlog.ts';
 import type { GroupContext } from './group-context.ts';
 import { createRecord, removeRecord, restoreRecords } from './group-records.ts';
 import { JobReturns } from './job-returns.ts';
+import { hasSuspended, updateMark } from './suspension-marks.ts';
 
 /** While a member moves between homes, its group may seem empty for a moment. */
 const emptySecondsMax = 5;
@@ -38,6 +38,7 @@ export class GroupTable {
     this.#isBalanced = isBalanced;
     this.#returns = new JobReturns(context, (...job) => this.#requeue(...job));
     context.router.onMemberChange = member => this.#follow(member);
+    context.router.keepShared = (...job) => this.#keep(...job);
   }
 
   values(): Iterable<GroupBacklog> {
@@ -88,11 +89,14 @@ export class GroupTable {
     const returning = new Set<Session>();
     for (const backlog of this.#backlogs.values()) {
       backlog.tick();
-      const { sessions, local, remote, former } = backlog.roster;
+      const { sessions, local, remote, former, suspended } = backlog.roster;
       for (const session of sessions) workers.add(session);
       for (const { receiver } of local) returning.add(receiver as Session);
-      if (former.length > 0 && local.length + remote.length > 0)
-        for (const session of sessions) returning.add(session);
+      // Former and suspended members keep their jobs while the group has no other worker.
+      for (const session of local.length + remote.length > 0 ? [...sessions, ...suspended] : []) {
+        workers.add(session);
+        returning.add(session);
+      }
       for (const member of former) this.#reviewFormer(backlog, member);
       void this.#open(backlog);
       this.#review(backlog);
@@ -103,7 +107,10 @@ export class GroupTable {
 
   #follow({ filter: memberFilter, receiver, position, qos }: Subscription): void {
     const { clock, durability, router } = this.#context;
-    const filter = subscribedFilterOf(memberFilter);
+    // The filter of a mark has the prefix of former members twice.
+    const filter = subscribedFilterOf(subscribedFilterOf(memberFilter));
+    if (this.#isBalanced && receiver instanceof Session && filter.length <= filterLengthMax)
+      updateMark(router, filter);
     const isNeeded =
       this.#isBalanced &&
       receiver instanceof Session &&
@@ -114,8 +121,13 @@ export class GroupTable {
     if (backlog === undefined) return;
     this.#connect(filter, backlog);
     backlog.rosterChanged();
-    const hasEnded = router.groupOf(filter) === undefined && !router.suspendedMembers.has(filter);
-    if (hasEnded && this.#hasLeftForGood(receiver) && durability?.isRecovered !== false)
+    const hasEnded = router.groupOf(filter) === undefined && !hasSuspended(router, filter);
+    if (
+      hasEnded &&
+      receiver instanceof Session &&
+      this.#hasLeftForGood(receiver) &&
+      durability?.isRecovered !== false
+    )
       backlog.discard();
     // The peers learn of a worker's room without waiting for a message or a tick.
     else if (isNeeded) backlog.addWorker(receiver);
@@ -124,9 +136,9 @@ export class GroupTable {
   }
 
   /** Whether the member that has just left was surely the last on all homes, and has not moved. */
-  #hasLeftForGood({ isRemote, clientId }: Receiver): boolean {
+  #hasLeftForGood({ clientId }: Session): boolean {
     const { homes } = this.#context;
-    return homes === null || (!isRemote && homes.knowsAll && homes.serves(clientId));
+    return homes === null || (homes.knowsAll && homes.serves(clientId));
   }
 
   #openChanged(): void {
@@ -168,9 +180,9 @@ export class GroupTable {
     const { all, sessions } = backlog.roster;
     const { router, homes } = this.#context;
     const hasEnded =
-      all.length === 0 && !router.suspendedMembers.has(backlog.filter) && homes?.knowsAll !== false;
+      all.length === 0 && !hasSuspended(router, backlog.filter) && homes?.knowsAll !== false;
     if (this.#emptySeconds.count(backlog, hasEnded) >= emptySecondsMax) backlog.discard();
-    const isUnused = !backlog.takesMessages && backlog.isEmpty && !this.#opening.has(backlog);
+    const isUnused = !backlog.keepsMessages && backlog.isEmpty && !this.#opening.has(backlog);
     const stored = backlog.holders.find(({ isDurable }) => isDurable);
     const waitSeconds = stored === undefined || sessions.length > 0 ? 1 : unusedSecondsMax;
     if (this.#unusedSeconds.count(backlog, isUnused) < waitSeconds) return;
@@ -223,7 +235,16 @@ export class GroupTable {
     // A former member keeps a job that no other member could take.
     const isFormer = isMember && from.subscriptions.get(filter) === undefined;
     if (isFormer && !backlog?.roster.hasWorkerFor(message)) return false;
-    return backlog?.takesMessages === true && backlog.add(message);
+    return backlog?.keepsMessages === true && backlog.add(message);
+  }
+
+  #keep(message: Message, memberFilter: string, hasWaited: boolean): boolean {
+    const backlog = this.#backlogs.get(subscribedFilterOf(memberFilter));
+    if (backlog === undefined || message.qos === 0) return false;
+    const { roster } = backlog;
+    // A new message is kept only if its sender did not know yet that all members are suspended.
+    const isOwed = hasWaited || roster.all.length === 0;
+    return isOwed && roster.waitsForRight(message) && backlog.add(message);
   }
 }
 

@@ -4,6 +4,7 @@ import { formerFilterOf } from '../routing/former-filter.ts';
 import type { Member } from '../routing/subscription.ts';
 import { Session } from '../session/session.ts';
 import type { GroupContext } from './group-context.ts';
+import { hasSuspended, suspendedOf } from './suspension-marks.ts';
 
 export class Roster {
   readonly current: readonly Member[];
@@ -19,12 +20,19 @@ export class Roster {
   readonly unacknowledging: readonly Member[];
   /** The sessions on this home that acknowledge messages, including those of former members. */
   readonly sessions: readonly Session[];
+  /** A member on any home waits for its right, and so is in none of these lists. */
+  readonly hasSuspended: boolean;
+  /** The sessions of the suspended members on this home. */
+  readonly suspended: readonly Session[];
   /** A member has a stored session, so messages stay stored until they are acknowledged. */
   readonly hasStoredSession: boolean;
   /** A member has a stored session, or a session that outlives this home. */
   readonly needsStore: boolean;
 
-  constructor({ router: { groups }, durability }: GroupContext, filter: string) {
+  constructor({ router, durability }: GroupContext, filter: string) {
+    const { groups } = router;
+    this.suspended = suspendedOf(router, filter).map(({ receiver }) => receiver as Session);
+    this.hasSuspended = hasSuspended(router, filter);
     this.current = [...(groups.get(filter)?.members ?? [])];
     this.former = [...(groups.get(formerFilterOf(filter))?.members ?? [])];
     this.all = [...this.current, ...this.former];
@@ -37,6 +45,13 @@ export class Roster {
     this.hasStoredSession =
       durability !== null && workers.some(one => one.isDurable && !one.isInMemory);
     this.needsStore = durability !== null && workers.some(one => one.isDurable);
+  }
+
+  /** Whether a member may get its right to a message back. An offline worker is asked when it returns. */
+  waitsForRight(message: Message): boolean {
+    const waits = (one: Session): boolean =>
+      !one.mayReceive(message) && one.outlet?.waitsForRight?.() !== false;
+    return this.hasSuspended || this.sessions.some(waits);
   }
 
   /** Whether a current member could take a waiting message, now or when it is ready or back. */

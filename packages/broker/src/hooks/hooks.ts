@@ -65,7 +65,8 @@ export interface Hooks {
    * Called when a subscription or a will is refused with 0x87, and must answer at once. With `true`,
    * it is only suspended: the client stays connected and SUBACK grants the filter, but nothing is
    * delivered or published until the right returns. The broker asks for that right again every 15
-   * seconds, and at `Broker.reauthorize`. Default: false.
+   * seconds, and at `Broker.reauthorize`. It is also called, with 'subscription', when a queued message
+   * has lost its right. With `true`, that message waits for a while. Default: false.
    */
   waitsForRight?(client: ClientInfo, right: 'subscription' | 'will'): boolean;
   /** Called just before CONNACK and by `Broker.reauthorize`. `false`: the login was revoked. */

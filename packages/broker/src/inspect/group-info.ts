@@ -28,6 +28,12 @@ export interface HoardingWorker {
   readonly inflightMessages: number;
 }
 
+/** A session's queue or a group's backlog whose messages wait for a right that has gone. */
+export type RightWaitInfo = { readonly messages: number } & (
+  | { readonly clientId: string; readonly mountPoint: string | undefined }
+  | { readonly filter: string }
+);
+
 export interface MemberInfo {
   readonly clientId: string;
   readonly isConnected: boolean;

@@ -22,6 +22,7 @@ import {
   type HoardingWorker,
   type MemberInfo,
   membersOf,
+  type RightWaitInfo,
   type StalledGroup,
 } from './group-info.ts';
 import type { InspectContext } from './inspect-context.ts';
@@ -240,6 +241,15 @@ export class Inspector {
       if (hoarder === undefined || hoardedSeconds <= workerSilenceSeconds) continue;
       yield { filter, clientId: hoarder.clientId, inflightMessages: hoarder.inflightMessages };
     }
+  }
+
+  /** The groups and sessions whose messages wait for a right, and are dropped if it does not return. */
+  *rightWaits(): Generator<RightWaitInfo, void, undefined> {
+    const { groups, sessions } = this.#context;
+    for (const { filter, messages, rightWaitSinceMs } of groups.values())
+      if (rightWaitSinceMs !== null) yield { filter, messages };
+    for (const [{ clientId, mountPoint, load }, { isOver }] of sessions.rightWaits)
+      if (!isOver && load > 0) yield { clientId, mountPoint, messages: load };
   }
 
   /** The number of waiting messages that a stop would discard, for each balanced group that has any. */

@@ -145,7 +145,7 @@ export class HomeRouting implements OtherHomes {
   }
 
   forwardJob(message: Message): void {
-    this.#forwarder.dispatch(message, 0);
+    this.#forwarder.dispatchJob(message);
   }
 
   noteRetained(message: Message, route: Route, isKept: boolean): void {

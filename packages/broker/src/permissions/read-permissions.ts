@@ -133,8 +133,10 @@ export function applyReadPermissions(
     }
   }
   resumeAllowed(context, permissions, session);
+  if (session.outlet !== connection) return isAnyRefused;
+  if (session.context.sessions.rightWaits.has(session)) session.advance();
   // A work queue learns of a suspended or resumed worker when its feed advances.
-  if (session.outlet === connection && session.feeds !== null) session.pump();
+  if (session.feeds !== null) session.pump();
   return isAnyRefused;
 }
 

@@ -134,7 +134,9 @@ for (const isRestarted of [false, true]) {
     rules.right = false;
     await world.broker.reauthorize();
     if (isRestarted) world = await world.crash();
-    deepEqual(await texts(await world.lasting()), ['kept']);
+    const client = await world.lasting();
+    await world.clock.advance(35_000);
+    deepEqual(await texts(client), ['kept']);
   });
 }
 

@@ -55,7 +55,13 @@ export class Router {
     topic: string,
     count?: number,
   ) => void;
-  /** Called after a member of a shared subscription has joined, left or changed its options. */
+  /**
+   * Queues a message for a group whose members lack the right to it for now.
+   * @param hasWaited the message comes from a queue, so a member had the right to it
+   * @returns whether it did
+   */
+  keepShared?: (message: Message, groupFilter: string, hasWaited: boolean) => boolean;
+  /** Called after a member of a shared subscription has joined, left, been suspended or changed its options. */
   onMemberChange?: (member: Subscription) => void;
   /** The prefixes below which only the broker publishes, and whether clients may subscribe there. */
   readonly #reserved = new Map<string, 'readable' | 'private'>();
@@ -116,27 +122,28 @@ export class Router {
   }
 
   remove(subscription: Subscription): void {
-    this.#forgetSuspended(subscription);
-    if (this.#takeOut(subscription)) this.onMemberChange?.(subscription);
+    const wasSuspended = this.#forgetSuspended(subscription);
+    if (this.#takeOut(subscription) || wasSuspended) this.onMemberChange?.(subscription);
   }
 
   /** Removes a subscription that may return. */
   suspend(subscription: Subscription): void {
-    const wasMember = subscription.position >= 0 && this.#takeOut(subscription);
+    if (subscription.position >= 0) this.#takeOut(subscription);
     const { filter } = subscription;
     subscription.suspend();
-    if (splitFilter(filter).share !== null) {
-      const members = this.suspendedMembers.get(filter) ?? new Set();
-      this.suspendedMembers.set(filter, members.add(subscription));
-    }
-    if (wasMember) this.onMemberChange?.(subscription);
+    if (splitFilter(filter).share === null) return;
+    const members = this.suspendedMembers.get(filter) ?? new Set();
+    this.suspendedMembers.set(filter, members.add(subscription));
+    this.onMemberChange?.(subscription);
   }
 
-  #forgetSuspended(subscription: Subscription): void {
-    if (!subscription.isSuspended) return;
+  /** @returns whether the subscription was a suspended member of a group */
+  #forgetSuspended(subscription: Subscription): boolean {
+    if (!subscription.isSuspended) return false;
     const members = this.suspendedMembers.get(subscription.filter);
     members?.delete(subscription);
     if (members?.size === 0) this.suspendedMembers.delete(subscription.filter);
+    return members !== undefined;
   }
 
   /** @returns whether the subscription was that of a group's member */
@@ -315,7 +322,8 @@ export class Router {
     const { bytes, topicStart, topicEnd } = message;
     const topicHash = hashBytes(bytes, topicStart, topicEnd);
     if (group?.deliver(message, topicHash, from)) metrics.messagesReassigned += 1;
-    else this.dropShared(groupFilter.split('/')[1], message);
+    else if (!this.keepShared?.(message, groupFilter, true))
+      this.dropShared(groupFilter.split('/')[1], message);
   }
 
   /** Counts and reports a message that no member of a group takes. */

@@ -76,6 +76,11 @@ export class Subscription<Target extends Receiver = Receiver> implements Deliver
     return this.identifiers !== null || this.noLocal;
   }
 
+  /** In a valid filter, including its share name, `+` and `#` occur only as wildcards. */
+  get hasWildcard(): boolean {
+    return this.filter.includes('+') || this.filter.includes('#');
+  }
+
   /** The subscription's QoS 1 and 2 messages have to be stored. */
   get isStored(): boolean {
     return this.qos > 0 && this.receiver.isDurable;

@@ -22,6 +22,8 @@ export class MemoryQueue implements SessionQueue {
   #waiting: DeliveryQueue | null;
   /** Bytes of the messages in flight that are kept for a resend. */
   inflightBytes: number;
+  /** The resend that waits for a right. Other queues spend no memory on it. */
+  declare stalled: { outlet: Outlet; id: number; delivery: Delivery } | undefined;
 
   constructor(session: QueueOwner) {
     this.#session = session;
@@ -117,6 +119,12 @@ export class MemoryQueue implements SessionQueue {
     return this.#waiting?.peek()?.message;
   }
 
+  async some(test: (message: Message) => boolean, includesInflight: boolean): Promise<boolean> {
+    const all: unknown[] = this.first(this.length);
+    if (includesInflight) this.#session.outbound.inOrder((_, __, one) => all.push(one));
+    return all.some(one => one instanceof Delivery && test(one.message));
+  }
+
   dropOldest(): boolean {
     return this.#waiting?.dropOldest() === true;
   }
@@ -158,15 +166,19 @@ export class MemoryQueue implements SessionQueue {
     const { outbound, context } = session;
     const steadyMs = context.clock.steadyMs();
     for (; waiting.length > 0 && outbound.hasRoom && !outlet.isFull; session.sendHeld()) {
-      if (!context.large.admits(session, waiting.peek()!.message)) return;
-      const delivery = waiting.shift()!;
+      const delivery = waiting.peek()!;
       const { message, qos, retain, identifiers, groupFilter } = delivery;
-      if (message.isExpiredInQueue(steadyMs)) {
+      const isExpired = message.isExpiredInQueue(steadyMs);
+      const isAllowed = isExpired || session.mayReceive(message);
+      if (!isAllowed && session.waitsForRight(message, groupFilter, false)) return;
+      if (!context.large.admits(session, message)) return;
+      waiting.shift();
+      if (isExpired) {
         context.metrics.messagesDroppedExpired += 1;
         session.recordDrop('expired', message.topic);
         continue;
       }
-      if (!session.mayReceive(message)) {
+      if (!isAllowed) {
         this.#lost(delivery, OfferOutcome.unauthorized);
         continue;
       }
@@ -184,10 +196,14 @@ export class MemoryQueue implements SessionQueue {
     }
   }
 
-  resend(outlet: Outlet): true {
+  resend(outlet: Outlet): boolean {
     const session = this.#session;
     const { outbound } = session;
-    for (let id = outbound.nextOwed(); id !== 0; id = outbound.nextOwed()) {
+    for (
+      let id = this.#takeStalled(outlet) || outbound.nextOwed();
+      id !== 0;
+      id = outbound.nextOwed()
+    ) {
       if (outbound.stateOf(id) === OutboundState.awaitingPubcomp) {
         outlet.acknowledge(PacketType.pubrel, id, 0);
         continue;
@@ -197,6 +213,10 @@ export class MemoryQueue implements SessionQueue {
       const { message, qos, retain, identifiers } = delivery;
       const isBegun = qos === 2;
       if (!session.mayReceive(message)) {
+        if (session.waitsForRight(message, isBegun ? null : delivery.groupFilter, true)) {
+          this.stalled = { outlet, id, delivery };
+          return false;
+        }
         this.settled(delivery);
         outbound.release(id);
         this.#lost(delivery, OfferOutcome.unauthorized, isBegun);
@@ -241,6 +261,15 @@ export class MemoryQueue implements SessionQueue {
     delivery.isCounted = false;
     this.inflightBytes -= delivery.message.size;
     this.#session.context.memory.release(delivery.message);
+  }
+
+  /** The packet identifier of the stalled resend, if this connection still needs it; otherwise 0. */
+  #takeStalled(outlet: Outlet): number {
+    const { stalled } = this;
+    if (stalled === undefined) return 0;
+    this.stalled = undefined;
+    const isDue = this.#session.outbound.messageOf(stalled.id) === stalled.delivery;
+    return isDue && stalled.outlet === outlet ? stalled.id : 0;
   }
 
   /** Counts the memory of a delivery that enters the outbound window. */

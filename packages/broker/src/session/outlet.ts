@@ -19,6 +19,8 @@ export interface Outlet {
   readonly openRequests?: { readonly answered: Promise<void> } | null;
   /** Asks whether the client would be granted a subscription. A hook that fails counts as no. */
   maySubscribe?(filter: string, qos: QoS): Promise<boolean>;
+  /** Whether the client's queued messages wait for a right that has gone. */
+  waitsForRight?(): boolean;
   /**
    * Sends one message.
    * @param header the first byte of the PUBLISH, from `publishHeader`

@@ -7,6 +7,7 @@ import type { SessionEnd } from '../refusals/session-end.ts';
 import type { TenantTable } from '../tenants/tenant-table.ts';
 import type { QueuedRetained } from './queued-retained.ts';
 import type { FeedContext, FeedStorage } from './retained-feed.ts';
+import type { RightWait } from './right-wait.ts';
 import type { FeedSource } from './session-feeds.ts';
 import type { QueueContext } from './session-queue.ts';
 import type { PendingWill, WillContext, WillStorage } from './will.ts';
@@ -37,6 +38,8 @@ export interface SessionContext<Session> extends QueueContext, FeedContext, Will
   readonly sessions: {
     readonly queuedWills: QueuedWills;
     readonly queuedRetained: QueuedRetained;
+    readonly rightWaits: Map<Session, RightWait>;
+    get(key: string): Session | undefined;
     end(session: Session, isReplaced?: boolean, why?: SessionEnd): void;
   };
   /** Streams and work queues; null without a storage engine. */

@@ -61,7 +61,12 @@ export interface QueueOwner extends SharedReceiver {
   dropped(message: Message, outcome: OfferOutcome): void;
   /** Sends the QoS 0 messages that have waited for messages which have now left the queue. */
   sendHeld(): void;
-  mayReceive(message: Message): boolean;
+  mayReceive(message: Pick<Message, 'topic'>): boolean;
+  /**
+   * Whether the queue must stop at a message that the client may not receive now.
+   * @param groupFilter the group that could take the message instead, or null
+   */
+  waitsForRight(message: Message, groupFilter: string | null, isResend: boolean): boolean;
   /** A queued message expires at this steady time. */
   expectExpiry(expiresAtMs: number): void;
   advance(): void;
@@ -112,6 +117,8 @@ export interface SessionQueue {
   ): OfferOutcome;
   /** The oldest queued message; undefined if there is none that {@link dropOldest} could drop. */
   oldest(): Promise<Message | undefined>;
+  /** Whether a queued message passes `test`. May reject if messages leave the queue meanwhile. */
+  some(test: (message: Message) => boolean, includesInflight: boolean): Promise<boolean>;
   /** Drops the oldest queued message. @returns false if there is none to drop */
   dropOldest(): boolean;
   /** Returns the oldest shared QoS 1 messages, up to the first unsent one that its group declines. */

@@ -10,6 +10,7 @@ import { qualifiedName, splitName } from '../shares/qualified-name.ts';
 import { Namesakes } from './namesakes.ts';
 import type { Outlet } from './outlet.ts';
 import { QueuedRetained } from './queued-retained.ts';
+import type { RightWait } from './right-wait.ts';
 import { neverExpires, Session } from './session.ts';
 import type { SessionContext } from './session-context.ts';
 import { QueuedWills } from './will-order.ts';
@@ -17,6 +18,8 @@ import { QueuedWills } from './will-order.ts';
 export class SessionTable {
   readonly queuedWills: QueuedWills = new QueuedWills();
   readonly queuedRetained: QueuedRetained = new QueuedRetained();
+  /** The sessions whose queue has stopped at a message that lacks its right. */
+  readonly rightWaits: Map<Session, RightWait> = new Map();
   /** The identifiers of readers. No client may connect with them. */
   readonly reserved: Set<string> = new Set();
   readonly #context: () => SessionContext<Session>;

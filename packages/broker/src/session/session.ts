@@ -27,6 +27,7 @@ import type { Outlet } from './outlet.ts';
 import { Qos0Order } from './qos0-order.ts';
 import { QueueExpiry } from './queue-expiry.ts';
 import { RetainedFeed } from './retained-feed.ts';
+import { mustWait } from './right-wait.ts';
 import type { SessionContext } from './session-context.ts';
 import type { SessionFeeds } from './session-feeds.ts';
 import { groupOwner } from './session-owner.ts';
@@ -242,6 +243,7 @@ export class Session extends Deadline implements SharedReceiver, QueueOwner {
   unsubscribe(subscription: Subscription<Session>): boolean {
     if (this.subscriptions.get(subscription.filter) !== subscription) return false;
     this.subscriptions.delete(subscription);
+    this.#withdrawn?.unsubscribed();
     this.context.router.remove(subscription);
     this.feeds?.remove(subscription);
     this.#count(subscription, -1);
@@ -256,7 +258,7 @@ export class Session extends Deadline implements SharedReceiver, QueueOwner {
       return;
     }
     metrics.subscriptions += change;
-    if (hasWildcard(subscription)) this.wildcards += change;
+    if (subscription.hasWildcard) this.wildcards += change;
   }
 
   /** Blocks the queued messages of a revoked subscription. */
@@ -291,9 +293,14 @@ export class Session extends Deadline implements SharedReceiver, QueueOwner {
   }
 
   /** Whether the client is allowed to receive the message's topic. */
-  mayReceive(message: Message): boolean {
+  mayReceive(message: Pick<Message, 'topic'>): boolean {
     if (this.#withdrawn !== null && !this.#withdrawn.allows(message.topic)) return false;
     return this.receives === null || this.receives(message.topic);
+  }
+
+  waitsForRight(message: Message, groupFilter: string | null, isResend: boolean): boolean {
+    if (this.#withdrawn?.isRevoked(message.topic)) return false;
+    return mustWait(this, message, groupFilter, isResend);
   }
 
   /** Sends or queues a message, or drops it at a limit. */
@@ -587,9 +594,4 @@ export class Session extends Deadline implements SharedReceiver, QueueOwner {
     this.#inbound = null;
     return shared;
   }
-}
-
-/** In a valid filter, including its share name, `+` and `#` occur only as wildcards. */
-function hasWildcard({ filter }: Subscription): boolean {
-  return filter.includes('+') || filter.includes('#');
 }

@@ -17,6 +17,8 @@ export class Withdrawn {
   readonly #gone: FilterTree<string>;
   /** The session's remaining filters, built on first use. UNSUBSCRIBE does not remove any. */
   #kept: FilterTree<string> | null;
+  /** The filters that are only suspended, built on first use. */
+  #suspended: FilterTree<string> | null = null;
 
   /**
    * @param subscriptions the session's live set of subscriptions
@@ -36,6 +38,7 @@ export class Withdrawn {
     put(this.#gone, filter);
     if (isFeedTopic(filter)) put(this.#gone, fedTopics(filter));
     this.#kept = null;
+    this.#suspended = null;
   }
 
   /** The session has subscribed to `filter`. */
@@ -52,6 +55,22 @@ export class Withdrawn {
         if (!isSuspended) keep(this.#kept, filter);
     }
     return isMatched(this.#kept, topic);
+  }
+
+  /** Whether a topic is blocked for good, because no suspended subscription could bring it back. */
+  isRevoked(topic: string): boolean {
+    if (this.allows(topic)) return false;
+    if (this.#suspended === null) {
+      this.#suspended = new FilterTree(this.#hashSeed);
+      for (const filter of this.filters)
+        if (this.#subscriptions.get(filter)?.isSuspended) keep(this.#suspended, filter);
+    }
+    return !isMatched(this.#suspended, topic);
+  }
+
+  /** The session has lost a subscription. */
+  unsubscribed(): void {
+    this.#suspended = null;
   }
 }
 

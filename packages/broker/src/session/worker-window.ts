@@ -17,6 +17,8 @@ export interface Lender {
 }
 
 export interface WorkerBacklog {
+  /** The messages that no member has. */
+  readonly messages: number;
   wake(): void;
 }
 

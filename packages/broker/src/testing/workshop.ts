@@ -91,8 +91,8 @@ export class Workshop {
     return (await arrivedAt(client)).filter(packet => packet.type === PacketType.publish);
   }
 
-  async leave(client: RawClient): Promise<void> {
-    client.send({ type: PacketType.unsubscribe, packetId: 1, filters: [jobsFilter] });
+  async leave(client: RawClient, filter: string = jobsFilter): Promise<void> {
+    client.send({ type: PacketType.unsubscribe, packetId: 1, filters: [filter] });
     await this.world.clock.advance(100);
   }
 

@@ -33,6 +33,7 @@ export class PeerTable {
   readonly routing: Routing = {
     addressed: [],
     isLocalOnly: false,
+    hasWaited: false,
     timeUs: 0,
     parts: undefined,
   };

@@ -17,6 +17,8 @@ export interface Routing {
   readonly addressed: Peer[];
   /** Group members on other homes must decline the message. */
   isLocalOnly: boolean;
+  /** The message comes from a group's backlog or a member's queue. */
+  hasWaited: boolean;
   /** When this home accepted the message, in mesh time; 0 if its order does not need a time. */
   timeUs: number;
   /** The readers whose part on this home has taken the message. */
@@ -148,6 +150,7 @@ export class Peer implements Receiver {
           keep,
           ifRoom,
           hops,
+          waited: this.routing.hasWaited || undefined,
           publisher,
           will,
           atMs,

@@ -133,12 +133,20 @@ export class Forwarder {
     while (addressed.length > 0) addressed.pop()!.dispatch(message, hops, timeUs, goneUs);
   }
 
+  /** Like {@link dispatch}, for a message from a group's backlog or a member's queue. */
+  dispatchJob(message: Message): void {
+    const { routing } = this.#table;
+    routing.hasWaited = true;
+    this.dispatch(message, 0);
+    routing.hasWaited = false;
+  }
+
   /** Passes on a message that a member of a group cannot deliver. */
   redeliver(message: Message, filter: string, from: Receiver | null): void {
     const { durability, metrics, queued } = this.#table.context;
     durability?.acceptor.begin(message);
     if (this.place(message, filter, from, 0)) metrics.messagesReassigned += 1;
-    this.dispatch(message, 0);
+    this.dispatchJob(message);
     if (durability?.acceptor.commit(message, false, null, 0, 0) !== Accepted.refused) return;
     if (queued.hasRoomFor(message.size)) {
       // The message waits for the disk within the memory limits of queues.
@@ -168,6 +176,7 @@ export class Forwarder {
       table.undecided!.addressGroup(filter, 0, true);
       return true;
     }
+    if (router.keepShared?.(message, filter, hops === 0)) return true;
     router.dropShared(filter.split('/')[1], message);
     return false;
   }

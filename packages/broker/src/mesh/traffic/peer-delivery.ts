@@ -300,9 +300,10 @@ export class PeerDelivery {
   }
 
   #offerGroups(from: Peer, message: Message, route: Route, envelope: Envelope): void {
-    const { groups = [], except, hops = 0 } = envelope;
+    const { groups = [], except, hops = 0, waited } = envelope;
     for (const [filter, number] of groups) {
-      if (!this.#offerHere(from, message, filter, this.#local.chosen(filter, number)))
+      if (this.#offerHere(from, message, filter, this.#local.chosen(filter, number))) continue;
+      if (!waited || !this.#context.router.keepShared?.(message, filter, true))
         this.#forwarder.place(message, filter, null, hops + 1);
     }
     if (except !== undefined) {

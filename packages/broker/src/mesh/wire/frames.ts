@@ -80,6 +80,8 @@ export interface Envelope {
   except?: string[];
   /** How often homes have passed it on for a group. */
   hops?: number;
+  /** It comes from a group's backlog or a member's queue. Older versions ignore this. */
+  waited?: true | undefined;
   publisher?: string;
   /** When another broker accepted it, by the calendar. Readers get this time, whatever its age. */
   atMs?: number | undefined;

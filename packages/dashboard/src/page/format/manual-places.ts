@@ -53,6 +53,8 @@ export const codeSections: Readonly<Partial<Record<AlarmCode, string>>> = {
   'queue-dead-letters-lost': 'reference/streams.md#bounds',
   'queue-failing': 'guides/work-queues.md#when-most-jobs-fail',
   'queue-group-hoarded': 'concepts/shared-subscriptions.md#watch-a-backlog',
+  'queue-group-right-missing': 'reference/access.md#waiting-for-a-right',
+  'session-right-missing': 'reference/access.md#waiting-for-a-right',
   'queue-group-stalled': 'concepts/shared-subscriptions.md#watch-a-backlog',
   'queue-no-worker': 'guides/work-queues.md#work-a-queue',
   'queue-qos0-worker': 'guides/work-queues.md#create-a-queue',

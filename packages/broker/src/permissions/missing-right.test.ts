@@ -1,0 +1,307 @@
+/** Messages that were queued before a right went wait for its return, whoever holds them. */
+import { deepEqual, equal, ok } from 'node:assert/strict';
+import { describe, test } from 'node:test';
+import { PacketType } from '@godwit/protocol';
+import type { RawClient } from '@godwit/testkit';
+import type { Hooks } from '../hooks/hooks.ts';
+import type { BrokerOptions } from '../options/broker-options.ts';
+import { numbers, published } from '../testing/mesh-clients.ts';
+import { subscribe, testBroker } from '../testing/test-broker.ts';
+import { jobsFilter, sorted, Workshop } from '../testing/workshop.ts';
+
+const dayMs = 86_400_000;
+
+/** Rules for the topics `jobs/#`. As in the server, a receive filter follows them at once. */
+async function open(options: BrokerOptions = {}, disk: 'automatic' | 'none' = 'automatic') {
+  const rules = { maySubscribe: true, mayReceive: true, waits: true, only: '', other: true };
+  const isSpared = (clientId: string): boolean => !clientId.startsWith(rules.only);
+  const hooks: Hooks = {
+    authorizeSubscribe: ({ clientId }, { filter }) =>
+      filter.includes('jobs') ? rules.maySubscribe || isSpared(clientId) : rules.other,
+    authorizeReceive:
+      ({ clientId }) =>
+      topic =>
+        !topic.startsWith('jobs') || rules.mayReceive || isSpared(clientId),
+    waitsForRight: () => rules.waits,
+  };
+  const shop = await Workshop.open({ hooks, ...options }, { disk });
+  const brokers = () => [...shop.world.brokers.values()];
+  const set = async (changes: Partial<typeof rules>, homes = ['a', 'b']): Promise<void> => {
+    Object.assign(rules, changes);
+    for (const home of homes) await shop.world.brokers.get(home)!.reauthorize();
+  };
+  const waits = () => brokers().flatMap(({ inspector }) => [...inspector.rightWaits()]);
+  const dropped = () =>
+    brokers().reduce(
+      (sum, { metrics }) =>
+        sum + metrics.messagesDroppedUnauthorized + metrics.messagesDroppedNoMember,
+      0,
+    );
+  return { shop, rules, set, waits, dropped, brokers };
+}
+
+const right = { maySubscribe: true, mayReceive: true };
+const slips = {
+  'a suspension': { maySubscribe: false },
+  'a receive filter': { mayReceive: false },
+  'a wrong rule': { maySubscribe: false, mayReceive: false },
+};
+
+for (const [holder, filter, sharedStrategy, homes] of [
+  ['a session', 'jobs/#', 'balanced', 'a'],
+  ['a session on another home', 'jobs/#', 'balanced', 'b'],
+  ['a round-robin group', jobsFilter, 'round-robin', 'ab'],
+  ['a balanced group', jobsFilter, 'balanced', 'aa'],
+  ['a balanced group on two homes', jobsFilter, 'balanced', 'ab'],
+] as const)
+  for (const [slip, wrong] of Object.entries(slips))
+    for (const [disk, event, qos] of [
+      ['none', 'nothing', 1],
+      ['none', 'a reconnect', 2],
+      ['automatic', 'nothing', 2],
+      ['automatic', 'a reconnect', 1],
+      ['automatic', 'a crash', 1],
+    ] as const)
+      test(`${holder} keeps QoS ${qos} through ${slip} and ${event} (disk: ${disk})`, async () => {
+        const { shop, rules, set, waits, dropped } = await open({ sharedStrategy }, disk);
+        const connect = async (): Promise<RawClient[]> => {
+          const all: RawClient[] = [];
+          for (const [at, home] of [...homes].entries())
+            all.push(await shop.connect(`w${at}`, home));
+          return all;
+        };
+        let clients = await connect();
+        for (const one of clients) await subscribe(one, filter, { qos });
+        await shop.world.clock.advance(100);
+        await shop.send(20, { qos });
+        await shop.world.clock.advance(100);
+        const done: string[] = [];
+        const work = async (seconds: number): Promise<void> => {
+          for (const one of clients) done.push(...(await shop.work(one, seconds)));
+        };
+        // The homes learn of the rules one after the other, while the clients go on.
+        Object.assign(rules, wrong);
+        if (event === 'nothing' && !rules.mayReceive) await work(0.1);
+        await set(wrong, ['b']);
+        await set(wrong, ['a']);
+        if (event === 'a crash') {
+          shop.sync();
+          await shop.restart();
+        }
+        if (event !== 'nothing') clients = await connect();
+        await work(1);
+        // A backlog that waits for a worker with a receive filter counts as held up.
+        const holdsUp = holder.includes('balanced') && slip === 'a receive filter' && qos === 2;
+        await shop.world.clock.advance(holdsUp ? 25_000 : 36_000);
+        await work(0.1);
+        equal(done.length, event === 'nothing' ? 2 * homes.length : 0);
+        ok(waits().length > 0);
+        await set(right);
+        await work(3);
+        await work(1);
+        deepEqual([sorted(done), dropped(), waits()], [numbers(20), 0, []]);
+      });
+
+for (const disk of ['none', 'automatic'] as const)
+  describe(`a session with the disk "${disk}"`, () => {
+    /** A consumer that has done two of its ten jobs, and has lost the right to the others. */
+    async function stopped(before: (shop: Workshop) => Promise<unknown> = async () => {}) {
+      const all = await open({}, disk);
+      const { shop, set } = all;
+      const client = await shop.connect('consumer', 'a');
+      for (const filter of ['jobs/#', 'free']) await subscribe(client, filter, { qos: 1 });
+      await shop.send(10);
+      await before(shop);
+      await set({ maySubscribe: false });
+      deepEqual(await shop.work(client, 0.1), ['0', '1']);
+      return { ...all, client };
+    }
+
+    for (const when of ['before', 'after'])
+      test(`holds up an allowed message from ${when} the suspension for half a minute`, async () => {
+        const send = (shop: Workshop) => published(shop.boss, 'free', '100');
+        const { shop, client, waits, dropped } = await stopped(
+          when === 'before' ? send : undefined,
+        );
+        if (when === 'after') await shop.world.clock.advance(100_000).then(() => send(shop));
+        deepEqual(await shop.hold(client, 29), []);
+        const clientId = shop.world.keyOn('a', 'consumer');
+        deepEqual([waits(), dropped()], [[{ clientId, mountPoint: undefined, messages: 9 }], 0]);
+        deepEqual([await shop.work(client, 6), waits(), dropped()], [['100'], [], 8]);
+      });
+
+    test('holds up a message no longer if its client connects only for moments', async () => {
+      const { shop, client } = await stopped();
+      await published(shop.boss, 'free', '100');
+      const got = await shop.work(client, 3);
+      client.stream.destroy();
+      await shop.world.clock.advance(60_000);
+      got.push(...(await shop.work(await shop.connect('consumer', 'a'), 3)));
+      deepEqual(got, ['100']);
+    });
+
+    test('drops nothing while its client is offline', async () => {
+      const { shop, client, set } = await stopped();
+      await published(shop.boss, 'free', '100');
+      await shop.work(client, 3);
+      client.stream.destroy();
+      await shop.world.clock.advance(60_000);
+      await set(right);
+      equal((await shop.work(await shop.connect('consumer', 'a'), 1)).length, 9);
+    });
+
+    test("holds up a group's backlog for half a minute", async () => {
+      const { shop, client } = await stopped();
+      await subscribe(client, '$share/other/mail', { qos: 1 });
+      for (const text of numbers(5)) await published(shop.boss, 'mail', text);
+      deepEqual(await shop.work(client, 35), numbers(5));
+    });
+
+    test('goes on at once when the right returns', async () => {
+      const { shop, client, set } = await stopped();
+      await set(right);
+      equal((await shop.hold(client, 0.01)).length, 2);
+    });
+
+    test('gives a further suspension a wait of its own', async () => {
+      const { shop, client, set } = await stopped();
+      for (const text of numbers(6)) await published(shop.boss, 'free', text);
+      await shop.world.clock.advance(35_000);
+      await set({ other: false });
+      deepEqual(await shop.work(client, 1), ['0', '1']);
+      await set({ other: true });
+      deepEqual(await shop.work(client, 1), numbers(6).slice(2));
+    });
+
+    for (const end of ['an UNSUBSCRIBE', 'a revocation'])
+      test(`does not wait after ${end}`, async () => {
+        const { shop, client, set, dropped } = await stopped();
+        await published(shop.boss, 'free', '100');
+        if (end === 'a revocation') await set({ waits: false });
+        else await shop.leave(client, 'jobs/#');
+        const next = end === 'a revocation' ? await shop.connect('consumer', 'a') : client;
+        deepEqual([await shop.work(next, 3), dropped()], [['100'], 8]);
+      });
+
+    test('drops at once what a receive filter refuses, unless the client waits for rights', async () => {
+      const { shop, set, dropped } = await open({}, disk);
+      const client = await shop.connect('consumer', 'a');
+      await subscribe(client, 'jobs/#', { qos: 1 });
+      await shop.send(10);
+      await set({ mayReceive: false, waits: false });
+      deepEqual([await shop.work(client, 0.1), dropped()], [['0', '1'], 8]);
+    });
+  });
+
+for (const [holder, filter, wrong] of [
+  ['a session', 'jobs/#', slips['a suspension']],
+  ['a suspended group', jobsFilter, slips['a suspension']],
+  ['a group with a receive filter', jobsFilter, slips['a receive filter']],
+] as const)
+  test(`${holder} waits for a day`, async t => {
+    const rules = { maySubscribe: true, mayReceive: true };
+    const world = testBroker({
+      sharedStrategy: 'balanced',
+      hooks: {
+        authorizeSubscribe: () => rules.maySubscribe,
+        authorizeReceive: () => () => rules.mayReceive,
+        waitsForRight: () => true,
+      },
+    });
+    const { broker, clock } = world;
+    const client = await world.connected({ keepAlive: 0, properties: { receiveMaximum: 1 } });
+    await subscribe(client, filter, { qos: 1 });
+    for (const text of numbers(5)) broker.publish('jobs/any', text, { qos: 1 });
+    const { packetId } = await client.expect(PacketType.publish);
+    Object.assign(rules, wrong);
+    await broker.reauthorize();
+    client.send({ type: PacketType.puback, packetId, reasonCode: 0 });
+    const state = async () => [
+      (await broker.inspector.totals()).queuedMessages,
+      [...broker.inspector.rightWaits()].length,
+    ];
+    await clock.advance(3000);
+    const realMs = clock.monotonicMs.bind(clock);
+    t.mock.method(clock, 'monotonicMs', () => realMs() + dayMs - 10_000);
+    await clock.advance(3000);
+    deepEqual(await state(), [4, 1]);
+    await clock.advance(320_000);
+    deepEqual(await state(), [0, 0]);
+  });
+
+for (const sharedStrategy of ['round-robin', 'balanced'] as const)
+  for (const home of ['a', 'b'])
+    test(`${sharedStrategy}: a member on home ${home} takes over from the only suspended one`, async () => {
+      const { shop, set } = await open({ sharedStrategy });
+      const bad = await shop.worker('bad', 'a');
+      await shop.send(10);
+      const good = await shop.worker('good', home);
+      await set({ maySubscribe: false, only: 'bad' });
+      deepEqual(await shop.work(bad, 1), ['0', '1']);
+      deepEqual(await shop.work(good), numbers(10).slice(2));
+    });
+
+test('the jobs of a suspended worker that has died go to the others', async () => {
+  const { shop, set } = await open();
+  const bad = await shop.worker('bad', 'a');
+  await shop.send(10);
+  const good = await shop.worker('good', 'b');
+  await set({ maySubscribe: false, only: 'bad' });
+  bad.stream.destroy();
+  deepEqual(await shop.work(good, 33), numbers(10));
+});
+
+for (const home of ['a', 'b'])
+  test(`a backlog outlives a worker in memory while a member on home ${home} is suspended`, async () => {
+    const { shop, set, brokers } = await open();
+    const passing = await shop.worker('passing', 'a', { sessionExpiryInterval: 0 });
+    const stored = await shop.worker('stored', home);
+    await shop.world.clock.advance(100);
+    await shop.send(10);
+    await shop.world.clock.advance(100);
+    await set(slips['a wrong rule']);
+    passing.stream.destroy();
+    const done = await shop.work(stored, 10);
+    shop.sync();
+    await shop.restart();
+    await shop.world.clock.advance(70_000);
+    await set(right);
+    done.push(...(await shop.work(await shop.connect('stored', home))));
+    deepEqual(sorted(done), numbers(10));
+    for (const { inspector } of brokers()) deepEqual(inspector.miscounts(), []);
+  });
+
+for (const slip of ['a receive filter', 'a wrong rule'] as const)
+  test(`jobs that are on their way to another home outlast ${slip}`, async () => {
+    const { shop, rules, set, dropped } = await open();
+    const far = await shop.worker('far', 'b', { receiveMaximum: 100 });
+    await shop.world.clock.advance(100);
+    const near = await shop.worker('near', 'a');
+    far.stream.destroy();
+    await shop.world.clock.advance(100);
+    await shop.send(20);
+    const back = await shop.connect('far', 'b', { receiveMaximum: 100 });
+    // Home a hears of the worker's room, but not of the new rules, before it sends.
+    Object.assign(rules, slips[slip], { only: 'far' });
+    await shop.world.clock.advance(200);
+    await set({ only: '' });
+    deepEqual(await shop.work(back, 3), []);
+    await set(right);
+    const done = [...(await shop.work(back)), ...(await shop.work(near))];
+    deepEqual([sorted(done), dropped()], [numbers(20), 0]);
+  });
+
+test('the backlog ends with the last suspended member, on every home', async () => {
+  const { shop, set, dropped } = await open();
+  for (const home of ['a', 'b']) await shop.worker('worker', home);
+  await shop.world.clock.advance(100);
+  await shop.send(10);
+  await shop.world.clock.advance(100);
+  await set(slips['a wrong rule']);
+  for (const home of ['a', 'b']) {
+    equal(dropped(), 0);
+    shop.world.brokers.get(home)!.endSession(shop.world.keyOn(home, 'worker'));
+    await shop.world.clock.advance(10_000);
+  }
+  equal(dropped(), 10);
+});
