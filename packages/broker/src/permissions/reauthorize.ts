@@ -44,10 +44,12 @@ export function standingOf(
   });
   return whenAnswered<boolean, Standing>(welcome, isWelcome => {
     if (!isWelcome) {
-      connection.explainEnd(
-        'not_authorized',
-        'its credentials are no longer valid, because its user, password or certificate was changed, was removed or has expired',
-      );
+      // The hook may have noted a more exact cause.
+      if (!connection.context.refusals.hasNote(client))
+        connection.explainEnd(
+          'not_authorized',
+          'its credentials are no longer valid, because its user, password or certificate was changed, was removed or has expired',
+        );
       discardWill(context, connection);
       return isRevoked ? 'revoked' : 'mayReturn';
     }

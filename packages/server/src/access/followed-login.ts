@@ -2,6 +2,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import { Identity, identityOf, type Revision, type Verdict } from '@godwit/auth';
 import type { ClientInfo } from '@godwit/broker';
+import type { FruitlessLogins } from './fruitless-logins.ts';
 import type { LoginOrigin } from './login-origins.ts';
 
 interface Rights extends Revision {
@@ -18,8 +19,8 @@ export interface LoginEvents {
 /** A connection's refusals cause up to this many rechecks in a row, and then one per interval. */
 const refusalBurst = 5;
 const refusalIntervalMs = 10_000;
-/** A login without rechecks ends when its client has waited this long for a right. */
-const waitingMsMax = 25_000;
+/** A login without rechecks ends when its client has waited at least this long for a right. */
+const waitingMsMin = 25_000;
 
 export class FollowedLogin {
   /** The client as it has signed in, without its password. */
@@ -35,6 +36,8 @@ export class FollowedLogin {
   refusalWait: Promise<void> | null | undefined;
   /** The source has refused the client, so a new login would fail too. */
   isDenied = false;
+  /** The login was ended only so that a new one can bring a missing right. */
+  hasWaitedOut = false;
   /** The broker's name for the client, if its identifier alone leads to a namesake. */
   qualifiedName: string | undefined;
   readonly #events: LoginEvents;
@@ -94,12 +97,18 @@ export class FollowedLogin {
   }
 
   /** Notes a refusal for which the client waits. @returns whether that has ended the login */
-  endIfWaitedLong(nowMs: number): boolean {
+  endIfWaitedLong(nowMs: number, fruitless: FruitlessLogins): boolean {
+    if (this.#rights === null) return false;
+    const { rules, groups } = this.#rights;
+    const login = JSON.stringify([this.source, this.loginName, rules, groups]);
+    const userSinceMs = fruitless.note(login, nowMs);
     // The broker asks more often than this while a right is missing, so a gap means that it had returned.
-    if (this.#waiting === undefined || nowMs - this.#waiting.lastMs > waitingMsMax)
+    if (this.#waiting === undefined || nowMs - this.#waiting.lastMs > waitingMsMin)
       this.#waiting = { sinceMs: nowMs, lastMs: nowMs };
     this.#waiting.lastMs = nowMs;
-    if (nowMs - this.#waiting.sinceMs < waitingMsMax) return false;
+    const { sinceMs } = this.#waiting;
+    if (nowMs - sinceMs < Math.max(waitingMsMin, sinceMs - userSinceMs)) return false;
+    this.hasWaitedOut = true;
     this.#rights = null;
     return true;
   }

@@ -15,6 +15,7 @@ import type { FrontEnd } from '../listeners/front-end.ts';
 import { FrequentLog } from '../log/frequent-log.ts';
 import type { Opened } from './authenticator-set.ts';
 import { FollowedLogin, type LoginEvents } from './followed-login.ts';
+import { FruitlessLogins } from './fruitless-logins.ts';
 import { type LoginOrigin, LoginOrigins } from './login-origins.ts';
 import { RecheckQueue } from './recheck-queue.ts';
 
@@ -57,6 +58,7 @@ export class Rechecks implements LoginEvents {
   /** The queue of each source, by the name of its authenticators. */
   readonly #queues = new Map<string, RecheckQueue<FollowedLogin>>();
   readonly #intervals = new Map<LoginOrigin, { timer: Timer; sinceMs: number }>();
+  readonly #fruitless = new FruitlessLogins();
   readonly #origins = new LoginOrigins();
   /** The sequence number of the last request about each user. */
   readonly #requestedAt = new Map<string | undefined, number>();
@@ -204,8 +206,9 @@ export class Rechecks implements LoginEvents {
   onWaiting(client: ClientInfo): void {
     const login = FollowedLogin.of(client);
     if (!login || isAutomatic(login) || login.origin.opened.config.recheck === false) return;
-    if (!this.#isConnected(login) || !login.endIfWaitedLong(this.#clock.monotonicMs())) return;
-    this.#forget(login.loginName ?? '');
+    if (!this.#isConnected(login)) return;
+    if (login.endIfWaitedLong(this.#clock.monotonicMs(), this.#fruitless))
+      this.#forget(login.loginName ?? '');
   }
 
   onReauthorize(login: FollowedLogin): void {

@@ -47,6 +47,9 @@ import { RefusedClients } from './refused-clients.ts';
 import { StoredUsers } from './stored-users.ts';
 import { UserTenants } from './user-tenants.ts';
 
+const waitedOut =
+  'it waits for a right that only a new login can bring; allow or remove its forbidden filter or will, or give its authenticator rechecks';
+
 export class Security {
   readonly refusedClients: RefusedClients = new RefusedClients();
   /** The rules of `[acl]`, for listeners without their own. */
@@ -353,6 +356,7 @@ export class Security {
     const { clientId, username } = client;
     const revoked = issuedCertificateRefusal(client, this.users);
     if (revoked !== null) return revoked.why;
+    if (FollowedLogin.of(client)?.hasWaitedOut) return waitedOut;
     const identity = identityOf(client);
     const { authenticators, authorizer, anonymous } = this.#policyOf(client);
     if (identity?.isAnonymous) {

@@ -86,7 +86,9 @@ export function accessHooks(
       const isWelcome = isChecked && isStillWelcome!(client);
       if (isWelcome === false)
         note(client, {
-          detail: security.whyUnwelcome(client) ?? 'its login is no longer valid',
+          detail:
+            security.whyUnwelcome(client) ??
+            'its credentials are no longer valid, because its user, password or certificate was changed, was removed or has expired',
           mayReturn: security.maySignInAgain(client),
         });
       return isWelcome;

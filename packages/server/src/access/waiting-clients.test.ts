@@ -1,5 +1,5 @@
 /** `acl.missingRight`, and the logins that only a new login can give a missing right. */
-import { deepEqual, equal } from 'node:assert/strict';
+import { deepEqual, equal, match } from 'node:assert/strict';
 import { once } from 'node:events';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
@@ -70,8 +70,42 @@ for (const [policy, keys, secondsApart, endings] of [
       ended.push((await broker.reauthorize()) + (await broker.reauthorize()));
     }
     deepEqual(ended, endings);
+    if (ended.at(-1) === 1)
+      match(JSON.stringify(await site.call('GET', '/refused')), /waits for a right .* rechecks"/);
     const before = logins;
     await site.connect('ada');
     equal(logins - before, ended.at(-1), 'only an ended login is not taken from the cache');
   });
 }
+
+test('a right that never comes ends ever fewer logins, until the rights change or the user rests', async t => {
+  const fixture = new Fixture(t);
+  let topic = 'home/#';
+  const service = createServer((_, response) => {
+    const answer = { result: 'allow', acl: [{ allow: ['subscribe'], topics: [topic] }] };
+    response.writeHead(200, { connection: 'close' }).end(JSON.stringify(answer));
+  });
+  await once(fixture.own(service).listen(0, '127.0.0.1'), 'listening');
+  const url = `http://127.0.0.1:${(service.address() as AddressInfo).port}`;
+  const site = fixture.own(
+    await AccessSite.start(`[auth]\nunavailablePolicy = "close"\n[acl]\nmissingRight = "wait"
+      [[authenticators]]\ntype = "http"\nurl = "${url}"`),
+  );
+  const { broker } = site.server;
+  let nowMs = Math.ceil(systemClock.monotonicMs());
+  t.mock.method(systemClock, 'monotonicMs', () => nowMs);
+  let logins = 0;
+  const secondsOfALogin = async (): Promise<number> => {
+    logins += 1;
+    await subscribe(await site.connect('panel', { clientId: `${logins}`, keepAlive: 0 }), '$SYS/#');
+    for (let seconds = 15; ; seconds += 15) {
+      nowMs += 15_000;
+      if ((await broker.reauthorize()) + (await broker.reauthorize()) > 0) return seconds;
+    }
+  };
+  for (const seconds of [30, 30, 60, 120, 240]) equal(await secondsOfALogin(), seconds);
+  nowMs += 600_000;
+  for (const seconds of [30, 30, 60]) equal(await secondsOfALogin(), seconds);
+  topic = 'hoem/#';
+  equal(await secondsOfALogin(), 30);
+});
