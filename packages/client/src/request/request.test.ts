@@ -270,3 +270,36 @@ test('a responsePrefix is no filter', async t => {
     );
   }
 });
+
+for (const when of ['at first', 'after a lost session'])
+  test(`a request is not sent while its response topic is suspended ${when}`, async t => {
+    let isSuspended = when === 'at first';
+    const world = new ReceivingClient(t);
+    world.script = packet => {
+      if (packet.type !== PacketType.subscribe || !isSuspended) return undefined;
+      const properties = { userProperties: [['godwit-suspended', '0'] as const] };
+      return [{ type: PacketType.suback, packetId: packet.packetId, reasonCodes: [1], properties }];
+    };
+    const requester = new Requester(world.mqtt, { clock: world.clock });
+    const ask = async (): Promise<unknown> => {
+      const asked = requester.request('gate', 'open').then(one => one.text());
+      const result = outcome(asked);
+      await world.clock.advance(100);
+      const request = world.last.got(PacketType.publish).at(-1);
+      if (request !== undefined) world.last.send(answer(request, 'done'));
+      return world.settled(result);
+    };
+    if (!isSuspended) {
+      assert.equal(await ask(), 'done');
+      isSuspended = true;
+      world.last.destroy();
+      await world.clock.advance(10_000);
+    }
+    for (const _ of [1, 2]) {
+      const { code, reasonCode } = (await ask()) as MqttError;
+      assert.deepEqual([code, reasonCode], ['subscribe-refused', ReasonCode.notAuthorized]);
+    }
+    assert.deepEqual(world.last.got(PacketType.publish), []);
+    isSuspended = false;
+    assert.equal(await ask(), 'done');
+  });

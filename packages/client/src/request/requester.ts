@@ -13,7 +13,7 @@ import { call, type Settle } from '../call.ts';
 import type { CallOptions, PublishInit } from '../call-options.ts';
 import { milliseconds } from '../check.ts';
 import type { Client } from '../client.ts';
-import { MqttError } from '../errors.ts';
+import { MqttError, SubscribeError } from '../errors.ts';
 import * as limits from '../limits.ts';
 import type { Message } from '../message/message.ts';
 import type { Subscription } from '../message/subscription.ts';
@@ -24,6 +24,7 @@ import { warnOfUnknownNames } from '../unknown-names.ts';
 import { fillLevels } from './fill-levels.ts';
 import { isFailure, RequestError } from './request-error.ts';
 
+const notAuthorized = 0x87;
 const utf8 = new TextEncoder();
 const fromUtf8 = utf8Decoder();
 
@@ -34,6 +35,8 @@ interface Replies {
   readonly information: string | undefined;
   readonly qos: 0 | 1;
   readonly subscribed: Promise<Subscription>;
+  /** Set once the server has granted the subscription. */
+  subscription?: Subscription;
 }
 
 /** A request that awaits its response. */
@@ -123,7 +126,7 @@ export class Requester implements AsyncDisposable {
    * expires after `timeoutMs`.
    * @throws RequestError if the responder failed
    * @throws MqttError 'no-responder' if the server reports no subscribers, 'timeout', 'queue-full',
-   *   or the error of `publish`
+   *   'subscribe-refused' if the client has no right to the response topic, or the error of `publish`
    */
   async request(
     topic: string,
@@ -219,7 +222,9 @@ export class Requester implements AsyncDisposable {
     const information = this.#client.server?.connack.properties?.responseInformation;
     const before = this.#replies;
     const qos = before?.qos === 0 || this.#client.stats.unackedInbound > 0 ? 0 : 1;
-    if (before && before.information === information && before.qos === qos) return before;
+    // Only a new SUBACK tells whether the right to a suspended subscription has returned.
+    const isUsable = before && !before.subscription?.suspended?.size;
+    if (isUsable && before.information === information && before.qos === qos) return before;
     const prefix = information?.replace(/\/$/, '') ?? 'response';
     const topic = this.#responseTopic ?? `${prefix}/${this.#token}`;
     const subscribed = this.#subscribe(topic, qos, before?.topic === topic ? before : undefined);
@@ -233,7 +238,10 @@ export class Requester implements AsyncDisposable {
     // Responses that arrive together are acknowledged together, before any caller goes on.
     const concurrency = Math.min(this.#outstandingMax, limits.receiveMaximum);
     subscribed
-      .then(responses => responses.each(answer => this.#onAnswer(answer), { concurrency }))
+      .then(responses => {
+        replies.subscription = responses;
+        return responses.each(answer => this.#onAnswer(answer), { concurrency });
+      })
       .then(() => onEnd(new MqttError('closed')), onEnd);
     return replies;
   }
@@ -249,7 +257,10 @@ export class Requester implements AsyncDisposable {
       subscription.isWatched = false;
     }
     await replaced?.subscribed.then(old => old.unsubscribe()).catch(() => {});
-    return subscription;
+    if (!subscription.suspended?.size) return subscription;
+    // The responder would act on a request whose response cannot arrive.
+    subscription.unsubscribe().catch(() => {});
+    throw new SubscribeError(new Map([[topic, notAuthorized]]));
   }
 
   #onAnswer(answer: Message): void {
