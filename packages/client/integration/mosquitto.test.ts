@@ -4,6 +4,7 @@
  */
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
+import { until } from '@godwit/testkit';
 import { Fixture } from '@godwit/testkit/fixture';
 import { type Mosquitto, mosquittoMissing, startMosquitto } from '@godwit/testkit/mosquitto';
 import type { Client, ClientOptions, Message, Subscription } from '../src/index.ts';
@@ -152,6 +153,18 @@ describe('mosquitto', { skip, concurrency: false }, () => {
     // mosquitto 2.0.11 just closes, later ones say 0x8E
     assert.match(error?.code ?? '', /^(connection-lost|server-disconnected)$/);
     assert.equal(second.state, 'connected');
+  });
+
+  test('a forwarded message that has expired does not arrive', async () => {
+    await using client = await connect(url, { timeoutMs });
+    const incoming = await client.subscribe('forward/in', { qos: 1, timeoutMs });
+    const outgoing = await client.subscribe('forward/out', { qos: 1, timeoutMs });
+    await client.publish('forward/in', 'old', { qos: 1, expiryMs: 2000, timeoutMs });
+    const [message] = await take(incoming, 1);
+    await until(() => message.expired);
+    await client.publish('forward/out', message.payload, message);
+    await client.publish('forward/out', 'new', { qos: 1, timeoutMs });
+    assert.deepEqual((await take(outgoing, 1)).map(text), ['new']);
   });
 });
 

@@ -27,7 +27,8 @@ import { MqttError, PublishError } from './errors.ts';
 import type { SessionStore, StoredSession } from './journal/journal.ts';
 import * as limits from './limits.ts';
 import { listenersOf, passive } from './listeners.ts';
-import { startLifetime } from './message/lifetime.ts';
+import { payloadBytes } from './publish-packet.ts';
+import { type Forwarded, forwarded, startLifetime } from './message/lifetime.ts';
 import type { Subscription } from './message/subscription.ts';
 import type { PublishNext } from './middleware/middleware.ts';
 import type { Transport } from './network/transport.ts';
@@ -189,7 +190,21 @@ export class SessionClient implements Client {
     warnOfUnknownNames('publish', options);
     const { closeError, version: protocolVersion } = this.#session;
     if (closeError) return Promise.reject(PublishError.from(closeError, 'no'));
-    return this.#publish({ protocolVersion, topic, payload: asBytes(payload), options });
+    const message = { protocolVersion, topic, payload: asBytes(payload), options };
+    const isExpired = options.expiryMs === 0 ? (options as Forwarded)[forwarded] : undefined;
+    if (isExpired === undefined) return this.#publish(message);
+    // Mosquitto takes an expiry of 0 for none, so a forwarded message must not leave with it.
+    if (!isExpired) return this.#publish({ ...message, options: { ...options, expiryMs: 1000 } });
+    // An error would bring the received message again, and it would still be expired.
+    this.#session.stats.undelivered += 1;
+    const error = PublishError.from(new MqttError('expired'), 'no');
+    this.#session.emit('undelivered', {
+      topic,
+      payload: payloadBytes(message.payload),
+      qos: options.qos ?? 0,
+      error,
+    });
+    return Promise.resolve({ reasonCode: 0 });
   }
 
   subscribe(

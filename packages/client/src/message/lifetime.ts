@@ -8,6 +8,16 @@ export const expiredMark = 'godwit-expired';
 /** The milliseconds left to each received packet with a Message Expiry Interval, and to its messages. */
 export const lifetimes: WeakMap<object, () => number> = new WeakMap();
 
+/**
+ * Marks the options of a message that was received with an expiry. It is a symbol, so that a spread
+ * copies it. Its value says whether the message has expired.
+ */
+export const forwarded: unique symbol = Symbol('expired');
+
+export interface Forwarded {
+  [forwarded]?: boolean | undefined;
+}
+
 export function startLifetime(packet: PublishPacket, clock: Pick<Clock, 'monotonicMs'>): void {
   const { properties, dup } = packet;
   const seconds = properties?.messageExpiryInterval;

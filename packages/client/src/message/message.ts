@@ -4,7 +4,7 @@ import { isReasonCodeOf, type PublishPacket, type QoS } from '@godwit/protocol/c
 import { utf8Decoder } from '@godwit/protocol/internal';
 import * as packetType from '@godwit/protocol/packet-types';
 import type { PublishInit, UserProperties } from '../call-options.ts';
-import { hasExpired, lifetimes, secondsLeft } from './lifetime.ts';
+import { forwarded, hasExpired, lifetimes, secondsLeft } from './lifetime.ts';
 import { abandoned, Receipt } from './receipt.ts';
 
 const utf8 = utf8Decoder();
@@ -138,6 +138,7 @@ export class Message implements Readonly<PublishInit> {
 /** Gives a message an `expiryMs` that counts down. It is an own property, so that a copy has it too. */
 function countDown(message: Message, packet: PublishPacket, seconds: number): void {
   lifetimes.set(message, lifetimes.get(packet)!);
+  Object.defineProperty(message, forwarded, { enumerable: true, get: () => hasExpired(message) });
   Object.defineProperty(message, 'expiryMs', {
     enumerable: true,
     configurable: true,

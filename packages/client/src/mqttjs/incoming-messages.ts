@@ -1,6 +1,6 @@
 /** Passes received messages to the program: as events, or one at a time to its `handleMessage`. */
 import type { PublishPacket } from '@godwit/protocol/client';
-import { secondsLeft } from '../message/lifetime.ts';
+import { forwarded, hasExpired, secondsLeft } from '../message/lifetime.ts';
 import type { InboundMessage } from '../middleware/middleware.ts';
 import { handleMessage, type Receiver } from './handle-message.ts';
 import { MessageTurns } from './message-turns.ts';
@@ -51,5 +51,7 @@ function shapeOf(message: InboundMessage): IPublishPacket {
   const { properties } = shape;
   if (properties?.messageExpiryInterval)
     properties.messageExpiryInterval = secondsLeft(message, properties.messageExpiryInterval);
+  if (properties?.messageExpiryInterval === 0)
+    Object.assign(properties, { [forwarded]: hasExpired(message) });
   return shape;
 }

@@ -1,6 +1,7 @@
 /** Converts properties between the form of MQTT.js and this client's form. */
 import type { Properties } from '@godwit/protocol/client';
 import type { PublishInit, UserProperties } from '../../call-options.ts';
+import { forwarded } from '../../message/lifetime.ts';
 import { payloadBytes } from '../../publish-packet.ts';
 import type { Bytes } from '../payload/payload.ts';
 import { platform } from '../platform.ts';
@@ -29,6 +30,7 @@ export interface PublishProperties extends MqttJsProperties {
 export function publishInit(properties: MqttJsProperties = {}): PublishInit {
   const { messageExpiryInterval: expiry, payloadFormatIndicator: isText } = properties;
   return {
+    ...(forwarded in properties && { [forwarded]: properties[forwarded] }),
     payloadFormatIndicator: isText == null ? undefined : isText ? 1 : 0,
     expiryMs: expiry == null ? undefined : expiry * 1000,
     responseTopic: properties.responseTopic ?? undefined,
