@@ -140,13 +140,17 @@ const rows: { [Name in keyof BrokerOptions]-?: Row<BrokerOptions[Name]> } = {
   workerSilenceSeconds: [
     10,
     async bench => {
-      const worker = await (await bench.start({ sharedStrategy: 'balanced' })).connect();
-      await subscribe(worker, '$share/g/t', { qos: 1 });
-      for (const text of 'abcdef') bench.broker.publish('t', text, { qos: 1 });
+      await bench.start({ sharedStrategy: 'balanced' });
+      for (const jobs of [30, 0]) {
+        await subscribe(await bench.connect({ clientId: `holds ${jobs}` }), '$share/g/t', {
+          qos: 1,
+        });
+        for (let left = jobs; left > 0; left -= 1) bench.broker.publish('t', '', { qos: 1 });
+      }
       await bench.clock.advance(5000);
-      return (await texts(worker)).length;
+      return [...bench.broker.inspector.hoardingWorkers()].length;
     },
-    4,
+    0,
   ],
   checkPayloadFormat: [
     true,

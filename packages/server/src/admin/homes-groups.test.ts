@@ -3,6 +3,7 @@ import { deepEqual, partialDeepStrictEqual } from 'node:assert/strict';
 import { test } from 'node:test';
 import { PacketType } from '@godwit/protocol';
 import { eventually } from '@godwit/testkit';
+import { AccessSite, everything, subscribe } from '../testing/access-site.ts';
 import type { Json } from '../testing/call-api.ts';
 import { TestHomes } from '../testing/test-homes.ts';
 
@@ -68,6 +69,41 @@ test('a backlog counts in the totals, and each group has a series until there ar
   deepEqual(values('group_open_messages', 'workers/jobs'), [6]);
   deepEqual(values('group_connected_members', 'group="other"'), [6]);
   deepEqual(values('group_open_messages', '').length, 101);
+});
+
+test('alarms name a worker that hoards jobs, and the holders of messages that wait for a right', async () => {
+  await using site = await AccessSite.start(
+    '[delivery]\nsharedStrategy = "balanced"\nworkerSilenceSeconds = 1\n[acl]\nstore = true\nmissingRight = "wait"',
+  );
+  await site.addUser('ada', { rules: [everything] });
+  const join = async (clientId: string, filter: string, receiveMaximum: number) => {
+    const client = await site.connect('ada', { clientId, properties: { receiveMaximum } });
+    await subscribe(client, filter);
+    return client;
+  };
+  const expectAlarm = (code: string, facts: object) =>
+    eventually(async () => {
+      const { items } = await site.call('GET', '/alarms');
+      partialDeepStrictEqual(
+        items.filter((one: Json) => one.code === code),
+        [{ facts }],
+      );
+    });
+  const consumer = await join('consumer', 'jobs', 1);
+  await join('narrow', '$share/second/jobs', 1);
+  await join('wide', '$share/first/jobs', 65_535);
+  for (let left = 30; left > 0; left -= 1) site.server.broker.publish('jobs', '', { qos: 1 });
+  await join('added', '$share/first/jobs', 1);
+  await expectAlarm('queue-group-hoarded', {
+    group: '$share/first/jobs',
+    client: 'wide',
+    count: 30,
+  });
+  await site.call('PATCH', '/users/ada', { rules: [] });
+  const { packetId } = await consumer.expect(PacketType.publish);
+  consumer.send({ type: PacketType.puback, packetId, reasonCode: 0 });
+  await expectAlarm('session-right-missing', { client: 'consumer', count: 29 });
+  await expectAlarm('queue-group-right-missing', { group: '$share/second/jobs', count: 29 });
 });
 
 test("a first home without flows shows another home's leftover part", async () => {
