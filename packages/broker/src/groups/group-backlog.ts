@@ -13,7 +13,7 @@ import type { Message } from '../message/message.ts';
 import { isFormerFilter } from '../routing/former-filter.ts';
 import type { Backlog } from '../routing/shared-group.ts';
 import type { Member } from '../routing/subscription.ts';
-import { rightWaitMsMax } from '../session/right-wait.ts';
+import { rightWaitMsMax } from '../session/rights/right-wait.ts';
 import { Session } from '../session/session.ts';
 import { WorkerWindow } from '../session/worker-window.ts';
 import { Dealer } from './dealer.ts';

@@ -7,7 +7,7 @@ import type { SessionEnd } from '../refusals/session-end.ts';
 import type { TenantTable } from '../tenants/tenant-table.ts';
 import type { QueuedRetained } from './queued-retained.ts';
 import type { FeedContext, FeedStorage } from './retained-feed.ts';
-import type { RightWait } from './right-wait.ts';
+import type { RightWait } from './rights/right-wait.ts';
 import type { FeedSource } from './session-feeds.ts';
 import type { QueueContext } from './session-queue.ts';
 import type { PendingWill, WillContext, WillStorage } from './will.ts';

@@ -10,7 +10,7 @@ import { qualifiedName, splitName } from '../shares/qualified-name.ts';
 import { Namesakes } from './namesakes.ts';
 import type { Outlet } from './outlet.ts';
 import { QueuedRetained } from './queued-retained.ts';
-import type { RightWait } from './right-wait.ts';
+import type { RightWait } from './rights/right-wait.ts';
 import { neverExpires, Session } from './session.ts';
 import type { SessionContext } from './session-context.ts';
 import { QueuedWills } from './will-order.ts';

@@ -27,7 +27,8 @@ import type { Outlet } from './outlet.ts';
 import { Qos0Order } from './qos0-order.ts';
 import { QueueExpiry } from './queue-expiry.ts';
 import { RetainedFeed } from './retained-feed.ts';
-import { mustWait } from './right-wait.ts';
+import { mustWait } from './rights/right-wait.ts';
+import { Withdrawn } from './rights/withdrawn.ts';
 import type { SessionContext } from './session-context.ts';
 import type { SessionFeeds } from './session-feeds.ts';
 import { groupOwner } from './session-owner.ts';
@@ -35,7 +36,6 @@ import type { QueueOwner, SessionQueue } from './session-queue.ts';
 import { type SessionStore, storedInflightMax } from './session-store.ts';
 import { SubscriptionSet } from './subscription-set.ts';
 import type { PendingWill } from './will.ts';
-import { Withdrawn } from './withdrawn.ts';
 import type { Loan, WorkerWindow } from './worker-window.ts';
 
 /** The Session Expiry Interval of a session that never expires. */

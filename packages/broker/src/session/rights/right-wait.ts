@@ -4,12 +4,12 @@
  * Once the wait is over, the queue drops its forbidden messages, or passes them to their groups.
  * See docs/adr/0072-suspended-rights.md.
  */
-import type { Message } from '../message/message.ts';
-import type { Member, Subscription } from '../routing/subscription.ts';
-import { Deadline } from '../time/timer-wheel.ts';
-import type { QueueContext, QueueOwner } from './session-queue.ts';
-import type { SubscriptionSet } from './subscription-set.ts';
-import type { WorkerWindow } from './worker-window.ts';
+import type { Message } from '../../message/message.ts';
+import type { Member, Subscription } from '../../routing/subscription.ts';
+import { Deadline } from '../../time/timer-wheel.ts';
+import type { QueueContext, QueueOwner } from '../session-queue.ts';
+import type { SubscriptionSet } from '../subscription-set.ts';
+import type { WorkerWindow } from '../worker-window.ts';
 
 /** Upper bound on the time for which a queue or a group's backlog waits for a right. */
 export const rightWaitMsMax = 86_400_000;

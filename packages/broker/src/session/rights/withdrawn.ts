@@ -3,8 +3,8 @@
  * subscription of the session matches them too.
  */
 import { FilterTree, parseTopicFilter } from '@godwit/protocol';
-import { isFeedTopic } from '../routing/reserved-topic.ts';
-import type { SubscriptionSet } from './subscription-set.ts';
+import { isFeedTopic } from '../../routing/reserved-topic.ts';
+import type { SubscriptionSet } from '../subscription-set.ts';
 
 /** Stands for every topic. Unlike `#`, it includes those that begin with `$`. */
 const wholeFeed = '$feed/#';
