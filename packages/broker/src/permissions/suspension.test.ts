@@ -377,3 +377,28 @@ test('a suspended worker that unsubscribes has no claim to the backlog', async (
   await subscribe(worker, jobsFilter, { qos: 1 });
   deepEqual(await shop.work(worker), []);
 });
+
+for (const keepsSubscription of [false, true])
+  test(`a stream skips forbidden messages only if its reader keeps the subscription: ${keepsSubscription}`, async () => {
+    let isRight = true;
+    const hooks: Hooks = {
+      authorizeSubscribe: () => isRight || keepsSubscription,
+      authorizeReceive: () => topic => isRight || topic === 'log/3',
+      waitsForRight: () => true,
+    };
+    const world = await durableWorld({ hooks, streams: [{ name: 'log', filter: 'log/#' }] }, true);
+    const client = await world.connected({ properties: { receiveMaximum: 1 } });
+    await asked(client, '$stream/log');
+    for (const text of numbers(4)) await send(world, `log/${text}`, text);
+    const got: string[] = [];
+    const read = async () => {
+      for (const _ of numbers(5)) got.push(...(await texts(client)));
+    };
+    isRight = false;
+    await read();
+    await world.broker.reauthorize();
+    isRight = true;
+    await world.broker.reauthorize();
+    await read();
+    deepEqual(got, keepsSubscription ? ['0', '3'] : numbers(4));
+  });

@@ -88,6 +88,8 @@ export class StreamFeed implements Feed {
   #waitsFor: 'suback' | 'turn' | null = null;
   /** The present connection has not subscribed to this feed itself. */
   #isInherited = true;
+  /** The page, by its first offset, for which the right to the subscription was last asked. */
+  #recheck: { readonly first: number; isAllowed: boolean } | null = null;
 
   constructor(
     host: StreamFeedHost,
@@ -317,10 +319,31 @@ export class StreamFeed implements Feed {
     if (outcome === OfferOutcome.accepted) {
       this.#skipped = 0;
       this.#isReset = false;
-    } else if (outcome === OfferOutcome.tooLarge || outcome === OfferOutcome.unauthorized) {
+    } else if (outcome === OfferOutcome.unauthorized && !this.#maySkipIn(shared)) return false;
+    else if (outcome === OfferOutcome.tooLarge || outcome === OfferOutcome.unauthorized) {
       session.dropped(message, outcome);
     } else return false;
     return true;
+  }
+
+  /**
+   * Whether forbidden messages of a page may be skipped. A receive filter follows a wrong rule before
+   * the subscription is suspended, so a reader that waits for its rights is checked first.
+   */
+  #maySkipIn({ page: { first } }: SharedPage): boolean {
+    if (this.#recheck?.first === first) return this.#recheck.isAllowed;
+    const { receiver: session, qos } = this.subscription;
+    const outlet = session.outlet!;
+    const recheck = { first, isAllowed: !outlet.waitsForRight?.() };
+    this.#recheck = recheck;
+    if (recheck.isAllowed) return true;
+    const answers = this.permissionFilters.map(filter => outlet.maySubscribe!(filter, qos));
+    void Promise.all(answers).then(all => {
+      recheck.isAllowed = all.every(Boolean);
+      if (recheck.isAllowed) session.pump();
+      else if (this.#recheck === recheck) this.#recheck = null;
+    });
+    return false;
   }
 
   #fetchPage(): void {
