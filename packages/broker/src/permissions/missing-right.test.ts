@@ -74,7 +74,8 @@ for (const [holder, filter, sharedStrategy, homes] of [
         for (const one of clients) await subscribe(one, filter, { qos });
         await shop.world.clock.advance(100);
         await shop.send(20, { qos });
-        await shop.world.clock.advance(100);
+        await shop.world.clock.advance(1100);
+        deepEqual(waits(), []);
         const done: string[] = [];
         const work = async (seconds: number): Promise<void> => {
           for (const one of clients) done.push(...(await shop.work(one, seconds)));
@@ -158,9 +159,22 @@ for (const disk of ['none', 'automatic'] as const)
     });
 
     test('goes on at once when the right returns', async () => {
-      const { shop, client, set } = await stopped();
+      const { shop, client, set, waits } = await stopped();
       await set(right);
       equal((await shop.hold(client, 0.01)).length, 2);
+      await shop.world.clock.advance(3000);
+      deepEqual(waits(), []);
+    });
+
+    test('does not wait for a message that has expired', async () => {
+      const { shop, set, waits } = await open({}, disk);
+      const client = await shop.connect('consumer', 'a');
+      for (const filter of ['jobs/#', 'free']) await subscribe(client, filter, { qos: 1 });
+      await shop.send(5, { properties: { messageExpiryInterval: 5 } });
+      for (const text of ['100', '101', '102']) await published(shop.boss, 'free', text);
+      await set({ maySubscribe: false });
+      deepEqual(await shop.work(client, 1), ['0', '1']);
+      deepEqual([await shop.work(client, 9), waits()], [['100', '101', '102'], []]);
     });
 
     test('gives a further suspension a wait of its own', async () => {
