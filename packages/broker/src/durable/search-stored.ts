@@ -20,7 +20,9 @@ export async function someStored(
   const positions: number[] = [];
   if (includesInflight)
     session.outbound.inOrder((_, __, one) => positions.push((one as StoredDelivery).at));
-  waiting.forEach((_, at) => positions.push(at));
+  waiting.forEach((_, at) => {
+    positions.push(at);
+  });
   const entry = new EntryView();
   for (const [count, at] of positions.entries()) {
     if (count % readAtOnce === 0)
