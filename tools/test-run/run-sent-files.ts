@@ -5,6 +5,7 @@
 import { type EventData, run } from 'node:test';
 import { pathToFileURL } from 'node:url';
 import { inspect } from 'node:util';
+import { poisonFreshBuffers } from '@godwit/testkit/internal';
 import { ownerVariable, socketInodes } from './leaks.ts';
 
 export type TestEvent =
@@ -26,6 +27,8 @@ interface Running {
 }
 
 type WithIds<T> = T & { readonly testId?: number; readonly parentId?: number };
+
+poisonFreshBuffers();
 
 const loading = 'loading the file';
 const send = (message: ProcessMessage): void => void process.send!(message);

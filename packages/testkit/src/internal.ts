@@ -2,4 +2,5 @@
 
 export { checkedFetch, responseFaults, schemaFaults } from './checked-fetch.ts';
 export { launcher, sourceLauncher } from './command.ts';
+export { poison, poisonFreshBuffers } from './poison.ts';
 export { isLongRun, repeats } from './repeats.ts';
