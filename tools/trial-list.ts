@@ -24,7 +24,7 @@ export const trials: Readonly<Record<string, Trial>> = {
     about: 'Runs seeded simulations of brokers and clusters on virtual time.',
     needs: 'nothing',
     command: '--tools --npm-only packages/simulator/src/main.ts',
-    usual: '--seeds 1..2000',
+    usual: '--new 4000 --marks',
   },
   fuzz: {
     about: 'Sends seeded, corrupted conversations over TLS and WebSocket.',

@@ -19,7 +19,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        stage: [checks, unit]
+        stage: [checks, unit, simulation]
     runs-on: ubuntu-latest
     timeout-minutes: 15
     steps:

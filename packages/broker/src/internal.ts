@@ -43,6 +43,7 @@ export { showsOrigin } from './message/origin.ts';
 export { Histogram } from './metrics/histogram.ts';
 export { Latencies } from './metrics/latencies.ts';
 export { messagesDropped } from './metrics/metrics.ts';
+export { SlabPool } from './output/slab-pool.ts';
 export { presenceMarker, presencePrefix } from './presence/presence-record.ts';
 export { causeIdOf, joinedSpread, type Spread, spreadOver } from './refusals/cause-groups.ts';
 export { refusalCauses } from './refusals/causes.ts';

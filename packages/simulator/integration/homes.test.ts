@@ -43,21 +43,6 @@ test('a flow on every home and a balanced group lose nothing when homes come and
   }
 });
 
-for (const [homes, all] of [
-  [1, ['workers', 'crashes', 'restarts', 'exports', 'disk-faults']],
-  [3, ['workers', 'crashes', 'restarts']],
-  [3, ['flows', 'every-home', 'slow-starts', 'crashes', 'restarts', 'alarms']],
-] as const) {
-  test(`nothing is wrong with ${homes} homes and ${all}`, async () => {
-    await using thread = new SimulatorThread();
-    for (let seed = 1; seed <= repeats(4, 60); seed += 1) {
-      const faults = await thread.faultsOf({ seed, steps, homes, switches: all });
-      const command = `npm run simulate -- --homes ${homes} --seed ${seed} --steps ${steps} --only ${all}`;
-      assert.deepEqual(faults, [], command);
-    }
-  });
-}
-
 test('the model sees it when jobs wait beside an idle worker', async () => {
   const fault: Fault = {
     config: config => ({

@@ -1,25 +1,16 @@
-/** Runs simulations and regression seeds, and checks that the models detect injected faults. */
+/** Runs the regression seeds, and checks that the models detect injected faults. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { mutants } from '@godwit/simulator';
-import { isLongRun, repeats } from '@godwit/testkit/internal';
+import { isLongRun } from '@godwit/testkit/internal';
 import { failedOnce } from '../src/failed-once.ts';
 import { featureMutants } from '../src/mutants/feature-mutants.ts';
 import { plainFaults } from '../src/swarm.ts';
 import { SimulatorThread } from './simulator-thread.ts';
 
 const steps = 200;
-const seeds = repeats(5, 60);
 /** Seeds within which every deliberate fault has to be found. */
 const seedsToFind = 100;
-
-test(`nothing is wrong with ${seeds} seeds`, async () => {
-  await using thread = new SimulatorThread();
-  for (let seed = 1; seed <= seeds; seed += 1) {
-    const faults = await thread.faultsOf({ seed, steps });
-    assert.deepEqual(faults, [], `npm run simulate -- --seed ${seed}`);
-  }
-});
 
 test('what failed once does not fail again', async () => {
   await using thread = new SimulatorThread();

@@ -1,5 +1,4 @@
 /** Regression seeds: each once found a fault in the broker, its engine or the model. */
-import { allSwitches, undrawnSwitches } from './swarm.ts';
 
 export interface FailedOnce {
   readonly seed: number;
@@ -9,10 +8,13 @@ export interface FailedOnce {
   readonly switches?: readonly string[];
 }
 
-/** The switches that are on when these are off. Three more switches are always off. */
+/** The switches that most of these seeds had, without those in `off`. */
 function allBut(...off: readonly string[]): string[] {
-  const leftOut = [...off, ...undrawnSwitches, 'hooks', 'stored-rights', 'takeovers'];
-  return allSwitches.filter(name => !leftOut.includes(name));
+  return [
+    ...['delays', 'rewrites', 'mount-points', 'stamps', 'schemas', 'rights', 'subscribers'],
+    ...['queues', 'flows', 'streams', 'presence', 'alarms', 'crashes', 'disk-faults'],
+    ...['restarts', 'calendar', 'exports', 'changes', 'delayed-syncs'],
+  ].filter(name => !off.includes(name));
 }
 
 export const failedOnce: readonly FailedOnce[] = [
@@ -137,6 +139,16 @@ export const failedOnce: readonly FailedOnce[] = [
       'exports',
       'changes',
       'delayed-syncs',
+      'stored-rights',
+    ],
+  },
+  // The check of a work queue did not know that a job can time out on a frozen link.
+  {
+    seed: 446,
+    steps: 200,
+    homes: 3,
+    switches: [
+      ...allBut('rewrites', 'subscribers', 'disk-faults', 'calendar', 'delayed-syncs'),
       'stored-rights',
     ],
   },

@@ -48,6 +48,15 @@ export class HomesScript {
   }
 
   async step(): Promise<void> {
+    const { random, switches } = this.#world;
+    if (!switches.has('steady-homes')) await this.#disturb();
+    for (const member of this.#members) {
+      if (random.chance(0.02)) member.cut();
+      else if (!member.isBusy && random.chance(0.2)) this.#world.bringBack(member);
+    }
+  }
+
+  async #disturb(): Promise<void> {
     const { random } = this.#world;
     const backbone = this.#backbone;
     const { homes } = backbone.map;
@@ -57,10 +66,6 @@ export class HomesScript {
       backbone.split(random.shuffle(homes).slice(0, random.int(1, Math.ceil(homes.length / 2))));
     }
     if (this.#resizes < resizesMax && random.chance(0.015)) await this.#resize();
-    for (const member of this.#members) {
-      if (random.chance(0.02)) member.cut();
-      else if (!member.isBusy && random.chance(0.2)) this.#world.bringBack(member);
-    }
   }
 
   /** Ends all faults and waits until the shares are where they belong. */
@@ -71,6 +76,8 @@ export class HomesScript {
     const isBalanced = (): boolean => plannedMoves(this.#backbone.map).length === 0;
     for (let ms = 0; ms < balanceMsMax && !isBalanced(); ms += 2000) {
       for (const client of [...world.clients, ...this.#members]) world.bringBack(client);
+      // The queue of a feature's absent client can fill a home's log, which then takes no share.
+      for (const feature of world.features) feature.reconnect?.();
       await world.clock.advance(2000);
     }
     if (!isBalanced()) world.model.ledger.fail('the shares did not finish moving');

@@ -7,6 +7,7 @@ import {
   PacketType,
   type QoS,
   type SubscriptionRequest,
+  topicMatchesFilter,
   type Will,
 } from '@godwit/protocol';
 import type { Client } from './world/client.ts';
@@ -15,6 +16,8 @@ import type { World } from './world/world.ts';
 const topics = ['a', 'b', 'a/x', 'a/y', 'b/x'];
 const filters = ['a', 'b', 'a/x', '#', 'a/#', '+/x', '+', 'b/#', '$share/g/a', '$share/g/#'];
 const endless = 0xffffffff;
+/** With the switch `late-clients`, the script does nothing for this many steps. */
+const lateSteps = 100;
 
 /** A step with its relative probability. */
 type Step = readonly [weight: number, run: () => void];
@@ -26,6 +29,8 @@ export class Script {
   /** Counter that names the messages. */
   #messages: number;
   #probes: number;
+  /** The number of steps so far. */
+  #count = 0;
 
   constructor(world: World) {
     this.#world = world;
@@ -46,6 +51,8 @@ export class Script {
       [world.switches.has('disk-faults') ? 1 : 0, () => this.#disk()],
     ];
     this.#weights = this.#steps.reduce((sum, [weight]) => sum + weight, 0);
+    if (!world.switches.has('reactions')) return;
+    for (const client of world.clients) client.onAnswered = topic => this.#react(topic);
   }
 
   /** Runs one random action, then advances time. */
@@ -59,7 +66,10 @@ export class Script {
       if (this.#world.machines.includes(machine)) machine.boot();
     }
     let at = random.int(0, this.#weights - 1);
-    for (const [weight, run] of this.#steps) {
+    this.#count += 1;
+    // Without the script's queues, a log is nearly empty, as in a small installation.
+    const isAsleep = this.#world.switches.has('late-clients') && this.#count < lateSteps;
+    for (const [weight, run] of isAsleep ? [] : this.#steps) {
       at -= weight;
       if (at >= 0) continue;
       run();
@@ -72,6 +82,7 @@ export class Script {
   async finish(): Promise<void> {
     const world = this.#world;
     world.trace.add('finish');
+    for (const client of world.clients) client.onAnswered = () => {};
     await world.recover();
     // The queue of a feature's absent client can fill a home's log, and so hold all messages up.
     for (const feature of world.features) feature.reconnect?.();
@@ -207,14 +218,33 @@ export class Script {
   }
 
   #unsubscribe(): void {
-    const { random, trace } = this.#world;
     this.#someone(client => {
-      if (client.filters.size === 0) return;
-      const filter = random.pick([...client.filters]);
-      client.filters.delete(filter);
-      trace.add(`${client.clientId} > unsubscribe ${filter}`);
-      client.request(packetId => ({ type: PacketType.unsubscribe, packetId, filters: [filter] }));
+      if (client.filters.size > 0)
+        this.#giveUp(client, this.#world.random.pick([...client.filters]));
     });
+  }
+
+  #giveUp(client: Client, filter: string): void {
+    client.filters.delete(filter);
+    this.#world.trace.add(`${client.clientId} > unsubscribe ${filter}`);
+    client.request(packetId => ({ type: PacketType.unsubscribe, packetId, filters: [filter] }));
+  }
+
+  /**
+   * Programs act on what they learn outside MQTT. Right after an acknowledgement, a client that the
+   * message concerns does something, while the message may still be on its way.
+   */
+  #react(topic: string): void {
+    const { random, clients } = this.#world;
+    for (const client of clients) {
+      const matching = [...client.filters].filter(one => topicMatchesFilter(topic, one));
+      if (!client.isOpen || matching.length === 0 || !random.chance(0.3)) continue;
+      const act = random.int(0, 5);
+      if (act === 0) client.cut();
+      else if (act === 1) client.disconnect(0, undefined);
+      else for (const filter of matching) this.#giveUp(client, filter);
+      this.#subscribe();
+    }
   }
 
   #leave(): void {
@@ -268,6 +298,8 @@ export class Script {
       disk.failingCall = disk.calls + random.int(1, 10);
       trace(`failure at call ${disk.failingCall}`);
     } else if (act > 2 || !machine.hasRoom) world.setRoom(machine, Number.POSITIVE_INFINITY);
+    else if (world.switches.has('shortages') && random.chance(0.5))
+      world.setRoom(machine, 1 << 30, random.pick(['EMFILE', 'ENFILE', 'ENOMEM']));
     else world.setRoom(machine, random.pick([0, 1000, 20_000]));
   }
 

@@ -6,6 +6,7 @@ import { SeededRandom } from '@godwit/testkit';
 import { alarms } from './features/alarms.ts';
 import { flows } from './features/flows.ts';
 import { Hooks } from './features/hooks.ts';
+import { House } from './features/house.ts';
 import { Order } from './features/order.ts';
 import { presence } from './features/presence.ts';
 import { Queues } from './features/queues.ts';
@@ -14,6 +15,7 @@ import { SlowReaders } from './features/slow-readers.ts';
 import { Streams } from './features/streams.ts';
 import { subscribers } from './features/subscribers.ts';
 import { takeovers } from './features/takeovers.ts';
+import { autosave, knobs, tuning } from './features/tuning.ts';
 import { delays, mountPoints, rewrites, schemas, stamps } from './features/ways-in.ts';
 import { Workers } from './features/workers.ts';
 import { Plant } from './plant/plant.ts';
@@ -38,7 +40,11 @@ const features: Readonly<Record<string, (plant: Plant) => Feature>> = {
   alarms,
   order: plant => new Order(plant),
   'slow-readers': plant => new SlowReaders(plant),
+  tuning,
+  knobs,
+  autosave,
   workers: plant => new Workers(plant),
+  house: plant => new House(plant),
 };
 
 /** The faults that end a broker's process or fill its disk. */
@@ -48,26 +54,36 @@ export const plainFaults: readonly string[] = [...harshFaults, 'calendar'];
 export const allSwitches: readonly string[] = [
   ...Object.keys(features),
   ...plainFaults,
+  ...['reactions', 'late-clients', 'steady-homes'],
   ...['exports', 'changes', 'delayed-syncs', 'stored-rights', 'strict-order', 'own-calendars'],
-  ...['balanced', 'every-home', 'slow-starts'],
+  ...[
+    'balanced',
+    'every-home',
+    'slow-starts',
+    'suspensions',
+    'shortages',
+    'database',
+    'newest-defaults',
+  ],
 ];
-/**
- * No seed draws these switches. Other features assume one calendar and their own topics, and the
- * last four switches have runs of their own with several homes.
- */
+/** No seed draws these switches, because other features assume one calendar and their own topics. */
 export const undrawnSwitches: readonly string[] = [
   'order',
   'slow-readers',
   'strict-order',
   'own-calendars',
-  'balanced',
-  'every-home',
-  'workers',
-  'slow-starts',
+];
+/** These switches have chances of their own. */
+const separateSwitches: readonly string[] = [
+  'takeovers',
+  'database',
+  'newest-defaults',
+  'late-clients',
+  'steady-homes',
 ];
 
-/** What does not apply to a cluster's node, whose disk is only a cache of the log servers. */
-const ownDiskOnly: readonly string[] = ['disk-faults', 'exports'];
+/** What does not apply to a disk that is only a cache of the log servers or of a database. */
+const ownDiskOnly: readonly string[] = ['disk-faults', 'exports', 'autosave'];
 
 /** Upper bound on the time without faults in which all promises must be fulfilled. */
 const calmSecondsMax = 600;
@@ -82,16 +98,34 @@ export function draw(
 ): { switches: readonly string[]; homes: number } {
   const random = new SeededRandom((seed * 31 + 5) >>> 0);
   const chance = random.pick([0.3, 0.6, 0.9]);
+  // One seed in four is a small installation, whose logs are not kept busy by other features.
+  if (random.chance(1 / 4)) return drawHouse(random, givenHomes);
   const drawn = allSwitches.filter(
-    name => name !== 'takeovers' && !undrawnSwitches.includes(name) && random.chance(chance),
+    name =>
+      !separateSwitches.includes(name) && !undrawnSwitches.includes(name) && random.chance(chance),
   );
   const drawnHomes = random.pick([1, 1, 1, 3]);
   const homes = givenHomes ?? drawnHomes;
   const isSteady = homes === 1 && random.chance(0.15);
-  const isCluster = homes === 1 && !isSteady && random.chance(0.2);
-  if (isCluster) drawn.push('takeovers');
-  const leftOut = isSteady ? harshFaults : ['hooks', ...(isCluster ? ownDiskOnly : [])];
+  const isShared = homes === 1 && !isSteady && random.chance(0.3);
+  if (isShared) drawn.push(random.pick(['takeovers', 'database']));
+  if (random.chance(0.5)) drawn.push('newest-defaults');
+  if (random.chance(0.4)) drawn.push('steady-homes');
+  const leftOut = isSteady ? [...harshFaults] : ['hooks', ...(isShared ? ownDiskOnly : [])];
+  // After a crash, autosave goes back to its last save, and a stream gives out its newest offsets again.
+  const losesOffsets = drawn.includes('autosave') && harshFaults.some(one => drawn.includes(one));
+  if (losesOffsets && !isSteady && !isShared) leftOut.push('streams');
   return { switches: drawn.filter(name => !leftOut.includes(name)), homes };
+}
+
+function drawHouse(random: SeededRandom, givenHomes = 1): ReturnType<typeof draw> {
+  const drawn = [...plainFaults, 'shortages', 'autosave', 'newest-defaults'].filter(() =>
+    random.chance(0.5),
+  );
+  return {
+    switches: ['house', 'knobs', 'delayed-syncs', 'late-clients', ...drawn],
+    homes: givenHomes,
+  };
 }
 
 export class Swarm {

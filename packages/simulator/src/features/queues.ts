@@ -122,6 +122,9 @@ export class Queues implements Feature {
       const { connections } = client;
       if (connection !== connections) [connection, unanswered, isLate] = [connections, 0, false];
       unanswered += 1;
+      // A job's time also runs while a frozen link holds it.
+      const { isWhole = true, healedAtMs = Number.NEGATIVE_INFINITY } = world.backbone ?? {};
+      isLate ||= !isWhole || healedAtMs + bounds.ackSeconds * 1000 > world.clock.wallMs();
       if (!(attempt <= bounds.attemptsMax)) world.fail(`job ${number} has attempt ${attempt}`);
       if (unanswered > bounds.inflightMax && !isLasting && !isLate)
         world.fail(`${clientId} has ${unanswered} jobs`);

@@ -8,6 +8,9 @@ import type { Action, Feature } from '../world/feature.ts';
 import type { ConfigChanges } from '../world/home-config.ts';
 import { StoredRights, storedRightsSettings } from './stored-rights.ts';
 
+/** Upper bound on the time in which a healthy system queues a reading that is due. */
+const arrivalMs = 2000;
+
 export class Rights implements Feature {
   readonly actions: readonly Action[];
   readonly #plant: Plant;
@@ -16,6 +19,8 @@ export class Rights implements Feature {
   #version = 0;
   /** Every broker has checked its clients since the last change, and what it had sent has arrived. */
   #isInForce = true;
+  /** The true time at which the consumers last had all rights. */
+  #deniedSinceMs = 0;
 
   constructor(plant: Plant) {
     const { world, random } = plant;
@@ -50,6 +55,7 @@ export class Rights implements Feature {
     const plant = this.#plant;
     return {
       ...others,
+      waitsForRight: () => plant.world.suspends,
       authorizeSubscribe: (client, request) => {
         if (!isConsumer(client.clientId))
           return others.authorizeSubscribe?.(client, request) ?? true;
@@ -72,15 +78,34 @@ export class Rights implements Feature {
     if (this.#plant.denied !== null) this.#change(null);
   }
 
-  open(): string[] {
+  /** A disabled consumer can return only once its rights are stored. */
+  reconnect(): void {
     this.#stored?.step();
+  }
+
+  open(): string[] {
+    this.reconnect();
     return this.#isInForce ? [] : ['stalled: a change of rights is not in force'];
+  }
+
+  /** Marks the readings that are certainly queued at the start of a denial. */
+  #noteQueued(): void {
+    const { world, readings, deniedUntilMs } = this.#plant;
+    const nowMs = world.clock.wallMs();
+    const sinceMs = Math.max(deniedUntilMs.subscribe, deniedUntilMs.receive);
+    this.#deniedSinceMs = nowMs;
+    for (const reading of readings.values()) {
+      const isQueued = Math.max(reading.dueAtMs, world.wellSinceMs) + arrivalMs < nowMs;
+      if (reading.isAcknowledged && isQueued && reading.sentAtMs > sinceMs)
+        reading.precedesDenial = true;
+    }
   }
 
   #change(denied: Plant['denied']): void {
     const plant = this.#plant;
     const { world, deniedUntilMs } = plant;
     world.trace.add(`denied: ${denied}`);
+    if (plant.denied === null && this.#isInForce) this.#noteQueued();
     plant.denied = denied;
     // A disabled user keeps its sessions and their messages. The sessions go on with the receive
     // rules that they applied last, which may be those of an earlier change.
@@ -94,9 +119,11 @@ export class Rights implements Feature {
     const onInForce = (): void => {
       if (version !== this.#version) return;
       this.#isInForce = true;
+      const nowMs = world.clock.wallMs();
+      if (deniedUntilMs.receive > this.#deniedSinceMs)
+        plant.southDeniedMsMax = Math.max(plant.southDeniedMsMax, nowMs - this.#deniedSinceMs);
       for (const right of ['subscribe', 'receive'] as const) {
-        if (right !== missing)
-          deniedUntilMs[right] = Math.min(deniedUntilMs[right], world.clock.wallMs());
+        if (right !== missing) deniedUntilMs[right] = Math.min(deniedUntilMs[right], nowMs);
       }
     };
     if (this.#stored) {

@@ -1,6 +1,12 @@
-/** A stored session and a shared group get every reading that is acknowledged while they subscribe. */
+/**
+ * A stored session and a shared group get every reading that is acknowledged while they subscribe.
+ * If a missing right only suspends them, the readings that were queued before it went stay owed.
+ */
 import { everywhere, type Plant } from '../plant/plant.ts';
 import type { Feature } from '../world/feature.ts';
+
+/** A forbidden message may be dropped after it has held up allowed ones for about 30 seconds. */
+const holdUpMs = 25_000;
 
 export function subscribers(plant: Plant): Feature {
   const checks = [
@@ -16,6 +22,8 @@ function consumer(plant: Plant, clientIds: readonly string[], filter: string): (
   const got = new Set<number>();
   /** The true times at which a subscription was granted and reached all homes. */
   const grantedAtMs: number[] = [];
+  // Slow consumers have a backlog when a right goes.
+  const workMs = world.suspends ? plant.random.pick([0, 3000, 20_000]) : 0;
   for (const clientId of clientIds) {
     plant.addClient({
       clientId,
@@ -26,15 +34,26 @@ function consumer(plant: Plant, clientIds: readonly string[], filter: string): (
       },
       onMessage: (packet, client) => {
         got.add(plant.received(clientId, packet).number);
-        client.acknowledge(packet);
+        const { connections } = client;
+        if (workMs === 0 || plant.isCalm) client.acknowledge(packet);
+        else
+          world.clock.after(workMs, () => {
+            if (client.connections === connections) client.acknowledge(packet);
+          });
       },
     });
   }
   return () => {
     const sinceMs =
       grantedAtMs.find(atMs => atMs > deniedUntilMs.subscribe) ?? Number.POSITIVE_INFINITY;
-    return plant
-      .missing(got, sinceMs, deniedUntilMs.receive, true)
-      .map(number => `acknowledged and lost: ${filter} never got reading ${number}`);
+    const isKept = (number: number): boolean => {
+      const { precedesDenial = false, isSouth } = plant.readings.get(number)!;
+      return world.suspends && precedesDenial && (!isSouth || plant.southDeniedMsMax < holdUpMs);
+    };
+    const [firstMs = Number.POSITIVE_INFINITY] = grantedAtMs;
+    return [
+      ...plant.missing(got, sinceMs, deniedUntilMs.receive, true),
+      ...plant.missing(got, firstMs, 0, true).filter(isKept),
+    ].map(number => `acknowledged and lost: ${filter} never got reading ${number}`);
   };
 }

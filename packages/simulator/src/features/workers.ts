@@ -2,7 +2,9 @@
  * Workers of two balanced groups: both versions, both kinds of session, several speeds and windows,
  * and private subscriptions. The invariant: while a connected worker is idle and may take a waiting
  * job, it gets one within five seconds. No acknowledged job is lost, and QoS 2 reaches one worker.
+ * That also holds after the workers' rule has been wrong for a moment.
  */
+import type { AsyncHooks } from '@godwit/broker';
 import { PacketType, type PublishPacket } from '@godwit/protocol';
 import type { Timer } from '@godwit/runtime';
 import type { Plant } from '../plant/plant.ts';
@@ -15,6 +17,8 @@ const filterOf = (group: string): string => `$share/${group}/$work/${group}`;
 const settingsTopic = '$work/settings';
 const idleMsMax = 5000;
 const checkMs = 250;
+/** Upper bound on the time in which a healthy system queues a job, or learns of a member. */
+const arrivalMs = 2000;
 /** A large job exceeds this Maximum Packet Size, which some workers have. */
 const smallBytes = 200;
 
@@ -48,6 +52,7 @@ export class Workers implements Feature {
   /** A job's packet identifier is its number. */
   readonly #jobs = new Map<number, Job>();
   #lastNumber = 0;
+  #isRuleWrong = false;
   /** The groups whose first worker has had its SUBACK. */
   readonly #founded = new Set<string>();
   #timer: Timer;
@@ -71,6 +76,7 @@ export class Workers implements Feature {
       [0.08, () => this.#stop(random.pick(this.#workers))],
       [0.03, () => this.#leave(random.pick(this.#workers.slice(1)))],
       [0.03, () => plant.world.advance(7000)],
+      ...(plant.world.suspends ? [[0.015, () => this.#spoilRule()] as const] : []),
     ];
   }
 
@@ -79,6 +85,19 @@ export class Workers implements Feature {
     return {
       limits: { queueMessagesMax: 100_000, receiveMaximum: 1024 },
       delivery: { sharedStrategy: 'balanced' },
+      // A group's share of the log is a limit too.
+      storage: { bytesMax: 8 * 1024 * 1024 },
+    };
+  }
+
+  hooks(others: AsyncHooks): AsyncHooks {
+    if (!this.#plant.world.suspends) return others;
+    return {
+      ...others,
+      waitsForRight: () => true,
+      authorizeSubscribe: (client, request) =>
+        !(this.#isRuleWrong && request.filter.includes('/$work/')) &&
+        (others.authorizeSubscribe?.(client, request) ?? true),
     };
   }
 
@@ -134,6 +153,20 @@ export class Workers implements Feature {
     };
     client.onMessage = packet => this.#received(worker, packet);
     return worker;
+  }
+
+  /** Makes the workers' rule wrong for some seconds. Nobody owes the jobs that are published meanwhile. */
+  async #spoilRule(): Promise<void> {
+    const { world, random } = this.#plant;
+    this.#publish(random.pick([0, 30, 200]));
+    await world.advance(arrivalMs);
+    if (world.wellSinceMs + arrivalMs > world.clock.wallMs()) return;
+    for (const isWrong of [true, false]) {
+      world.trace.add(`the workers' rule is ${isWrong ? 'wrong' : 'right'}`);
+      this.#isRuleWrong = isWrong;
+      for (const { life } of world.machines) void life?.server.broker.reauthorize();
+      await world.advance(isWrong ? random.pick([100, 3000, 40_000]) : arrivalMs);
+    }
   }
 
   #connect(): void {
@@ -228,11 +261,7 @@ export class Workers implements Feature {
     const { world } = this.#plant;
     this.#timer = world.clock.after(checkMs, () => this.#check());
     const nowMs = world.clock.monotonicMs();
-    const isWhole =
-      world.isLinked &&
-      world.machines.every(
-        one => one.isHealthy && one.life!.server.broker.inspector.storage === 'ready',
-      );
+    const isWhole = world.isWell && !this.#isRuleWrong;
     for (const worker of this.#workers) {
       const { isConnected, held, kind } = worker.client;
       const waiting = isWhole && isConnected && held.length === 0 ? this.#waitingFor(worker) : [];

@@ -32,8 +32,9 @@ export interface ConnectionModelEvents {
    * The broker acknowledged a message.
    *
    * @param isAgain whether an earlier connection may already have delivered it to the broker
+   * @param keptAt an UNSUBSCRIBE after this event leaves the message owed
    */
-  acknowledged(message: Published, isAgain: boolean): void;
+  acknowledged(message: Published, isAgain: boolean, keptAt: number): void;
   /** The connection has closed. */
   closed(connection: ConnectionModel): void;
 }
@@ -297,9 +298,10 @@ export class ConnectionModel implements EdgeObserver {
     }
     if (message === null) return;
     const { lastIn } = message;
-    this.#ledger.transit.after(() => {
+    this.#ledger.transit.after(wasQuiet => {
       if (message.lastIn === lastIn) message.doneAt = this.#ledger.now;
-      this.#events.acknowledged(message, isAgain || this.#ledger.now > now);
+      // An UNSUBSCRIBE waits for the messages between homes, but not for a home that is down.
+      this.#events.acknowledged(message, isAgain || this.#ledger.now > now, wasQuiet ? now : never);
     });
   }
 
@@ -342,7 +344,9 @@ export class ConnectionModel implements EdgeObserver {
     const left = filters.map(filter => {
       const subscription = this.session!.current(filter);
       if (subscription?.isShared) this.#ledger.reassignments += 1;
-      if (subscription !== undefined) subscription.leavingAt = this.#ledger.now;
+      if (subscription === undefined) return undefined;
+      subscription.leavingAt = this.#ledger.now;
+      subscription.isUnsubscribed = true;
       return subscription;
     });
     this.#unsubscribes.set(packetId, left);

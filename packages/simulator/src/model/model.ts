@@ -128,9 +128,9 @@ export class Model implements ConnectionModelEvents {
     return session;
   }
 
-  acknowledged(message: Published, isAgain: boolean): void {
+  acknowledged(message: Published, isAgain: boolean, keptAt: number = never): void {
     if (this.#mayDrop && !this.#rejects) return;
-    for (const client of this.#clients.values()) this.#owe(client, message, isAgain);
+    for (const client of this.#clients.values()) this.#owe(client, message, isAgain, keptAt);
   }
 
   closed(connection: ConnectionModel): void {
@@ -346,14 +346,14 @@ export class Model implements ConnectionModelEvents {
    *
    * @param isAgain whether it may have been routed during an earlier connection of the client
    */
-  #owe(client: ClientModel, message: Published, isAgain: boolean): void {
+  #owe(client: ClientModel, message: Published, isAgain: boolean, keptAt: number): void {
     const { session, connection } = client;
     if (session === null || session.isVague || session.got.has(message.name)) return;
     if (connection === null && this.#existence(client, this.ledger.wallMs()) !== 'there') return;
     if (session.startedAt >= message.firstIn || session.endedAt !== never) return;
     const sizeMax = connection?.connect?.properties?.maximumPacketSize ?? never;
     if (message.sizeMax > (isAgain ? session.sizeLeast : sizeMax)) return;
-    const { isSure, qosMin, shares } = session.entitlement(message);
+    const { isSure, qosMin, shares } = session.entitlement(message, keptAt);
     // With a shared subscription too, the model cannot tell which copy the session got.
     if (isSure && shares === 0 && qosMin > 0) session.due.add(message);
   }

@@ -105,8 +105,8 @@ export class SessionModel {
     );
   }
 
-  entitlement(message: Published): Entitlement {
-    return entitlement(this.subscriptions, message, this.clientId);
+  entitlement(message: Published, keptAt?: number): Entitlement {
+    return entitlement(this.subscriptions, message, this.clientId, keptAt);
   }
 
   /** The subscription that a SUBSCRIBE or UNSUBSCRIBE of `filter` is about. */

@@ -25,6 +25,8 @@ export class SubscriptionModel {
    * Event number of an UNSUBSCRIBE or refused renewal, after which the subscription may be gone.
    */
   leavingAt: number;
+  /** The subscription is leaving because of an UNSUBSCRIBE. */
+  isUnsubscribed = false;
   /** Event number of the UNSUBACK. */
   goneAt: number;
   readonly #filter: string;
@@ -56,9 +58,13 @@ export class SubscriptionModel {
     });
   }
 
-  /** Whether one of {@link during} was in force all the time. */
-  isSure(from: number): boolean {
-    return this.leavingAt === never && this.requests.some(({ grantedAt }) => grantedAt < from);
+  /**
+   * Whether one of {@link during} was in force all the time.
+   * @param to an UNSUBSCRIBE after this event does not count
+   */
+  isSure(from: number, to: number = never): boolean {
+    const hasStayed = this.leavingAt === never || (this.isUnsubscribed && this.leavingAt > to);
+    return hasStayed && this.requests.some(({ grantedAt }) => grantedAt < from);
   }
 }
 
@@ -87,11 +93,15 @@ export interface Entitlement {
   readonly isSure: boolean;
 }
 
-/** @param clientId of the session */
+/**
+ * @param clientId of the session
+ * @param keptAt an UNSUBSCRIBE after this event leaves the message owed
+ */
 export function entitlement(
   subscriptions: readonly SubscriptionModel[],
   message: Published,
   clientId: string,
+  keptAt: number = never,
 ): Entitlement {
   const { topic, publisher, qos, firstIn, lastIn, doneAt } = message;
   const own = new Map<number, Copy>();
@@ -115,7 +125,7 @@ export function entitlement(
       shares += 1;
       continue;
     }
-    const isAlways = subscription.isSure(firstIn) && subscription.isSure(lastIn);
+    const isAlways = subscription.isSure(firstIn, keptAt) && subscription.isSure(lastIn, keptAt);
     if (possible.length > 1 || !isAlways) isCertain = false;
     const copies = requests.map(({ identifier }) => {
       const copy = own.get(identifier) ?? { identifiers: [], qosMin: 0, qosMax: 0 };

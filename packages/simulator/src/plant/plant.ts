@@ -28,6 +28,10 @@ export interface Reading {
   /** It does not match the schema. */
   readonly isInvalid: boolean;
   isAcknowledged: boolean;
+  /** The true time at which it was acknowledged and, if it is delayed, due. */
+  dueAtMs: number;
+  /** It was sent while the consumers had all rights, and was in their queues before a right went. */
+  precedesDenial?: boolean;
 }
 
 export class Plant implements Feature {
@@ -44,6 +48,8 @@ export class Plant implements Feature {
   denied: 'subscribe' | 'receive' | 'connect' | null = null;
   /** The last true time at which each right may have been denied. */
   readonly deniedUntilMs: Record<'subscribe' | 'receive', number> = { subscribe: 0, receive: 0 };
+  /** The longest time for which the consumers could not receive the south, until now. */
+  southDeniedMsMax = 0;
   /** Faults are over, and clients answer at once. */
   isCalm = false;
   readonly actions: readonly Action[];
@@ -86,7 +92,9 @@ export class Plant implements Feature {
   /** A reading's packet identifier is its number. */
   #addWriter(clientId: string): void {
     const onPuback = (number: number, reasonCode: number): void => {
-      if (reasonCode < 0x80) this.readings.get(number)!.isAcknowledged = true;
+      const reading = this.readings.get(number)!;
+      if (reasonCode < 0x80) reading.isAcknowledged = true;
+      reading.dueAtMs += this.world.clock.wallMs();
       this.world.trace.add(`reading ${number} answered with ${reasonCode}`);
     };
     this.#writers.push(this.addClient({ clientId, isLasting: false, onPuback }));
@@ -164,12 +172,13 @@ export class Plant implements Feature {
       random.chance(p),
     );
     const sentAtMs = world.clock.wallMs();
+    const topic = random.pick(this.ways)(`${plantPrefix}${isSouth ? 'south' : 'north'}/temp`);
     this.readings.set(number, {
       ...{ number, isSouth, sentAtMs, isInvalid, writer: clientId, isAcknowledged: false },
+      dueAtMs: 1000 * Number(/^\$delayed\/(\d+)/.exec(topic)?.[1] ?? 0),
       sentOnMs: sentAtMs + world.calendar.errorMs,
       lastsUntilMs: expires ? sentAtMs + 1000 * (expirySeconds - 1) : Number.POSITIVE_INFINITY,
     });
-    const topic = random.pick(this.ways)(`${plantPrefix}${isSouth ? 'south' : 'north'}/temp`);
     const value = isInvalid ? 'hot' : 21;
     const payload = Buffer.from(
       JSON.stringify({ number, value }).padEnd(random.pick([0, 0, 1500])),

@@ -48,6 +48,8 @@ export class Client {
   version: ProtocolVersion;
   /** Filters that the client requested, whether or not they were granted. */
   readonly filters: Set<string>;
+  /** Gets the topic of each own message that the broker has answered. */
+  onAnswered: (topic: string) => void = () => {};
   readonly #clock: Clock;
   readonly #random: SeededRandom;
   readonly #trace: (what: string) => void;
@@ -166,6 +168,9 @@ export class Client {
   }
 
   #received(packet: Packet): void {
+    const isAnswer = packet.type === PacketType.puback || packet.type === PacketType.pubrec;
+    const answered = isAnswer ? this.#outgoing.get(packet.packetId) : undefined;
+    if (answered !== undefined) this.#clock.defer(() => this.onAnswered(answered.packet.topic));
     switch (packet.type) {
       case PacketType.connack:
         this.#opened(packet);

@@ -3,6 +3,7 @@
  * regardless of network faults. Stops at once when the process dies.
  */
 import { type Packet, ProtocolError } from '@godwit/protocol';
+import { poison } from '@godwit/testkit/internal';
 import type { ByteStream, StreamHandlers } from '@godwit/transport';
 import type { EdgeObserver } from '../model/edge-observer.ts';
 import { PacketLane } from './packet-lane.ts';
@@ -58,7 +59,10 @@ export class EdgeStream implements ByteStream {
           }
           this.#observer?.received(packet);
         });
-        handlers.onData(chunk);
+        // A real transport reads the next bytes into the same memory.
+        const lent = new Uint8Array(chunk);
+        handlers.onData(lent);
+        poison(lent);
       },
       onEnd: () => {
         if (this.#isDead) return;

@@ -9,6 +9,7 @@ import type { Engine } from '@godwit/storage';
 import { type Disk, LocalEngine, type LocalEngineOptions } from '@godwit/storage-local';
 import type { SeededRandom } from '@godwit/testkit';
 import type { ByteStream } from '@godwit/transport';
+import { checkEntries } from './checked-entries.ts';
 import type { TakeoverRule } from './cluster-node.ts';
 import { EdgeStream } from './edge-stream.ts';
 import { type Calendar, LifeClock } from './life-clock.ts';
@@ -41,7 +42,7 @@ export interface LifeOptions {
   /** In a cluster, the disk comes with the takeover. */
   readonly disk: Disk | Promise<Disk>;
   readonly config: () => Config;
-  readonly engine: Pick<LocalEngineOptions, 'limits' | 'syncIntervalMs' | 'paceMs'>;
+  readonly engine: Pick<LocalEngineOptions, 'limits' | 'syncIntervalMs' | 'autosaveMs' | 'paceMs'>;
   readonly remote: ScriptedRemote;
   /** Stays the same for a disk, and differs for a copy of it. */
   readonly dataId?: string;
@@ -240,6 +241,7 @@ export class Life {
             scannedBytesMax,
             ...this.#options.engine,
           });
+          checkEntries(local.accepts);
           if (this.#options.startsSlowly) this.#slowDown(local);
           return Object.assign(fault.engine?.(local) ?? local, { stats: local.stats });
         },

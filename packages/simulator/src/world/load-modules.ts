@@ -1,9 +1,10 @@
 /** A server loads some modules on demand. That takes real time, which would make runs differ. */
 
-import { firstShareMap, memoryShareStore } from '@godwit/broker/internal';
+import { firstShareMap, memoryShareStore, SlabPool } from '@godwit/broker/internal';
 import { systemClock } from '@godwit/runtime';
 import { SimulatedDisk } from '@godwit/storage-local/simulated-disk';
 import { SeededRandom } from '@godwit/testkit';
+import { poison, poisonFreshBuffers } from '@godwit/testkit/internal';
 import { homeConfig } from './home-config.ts';
 import { firstHome, Life } from './life.ts';
 import { ScriptedRemote } from './scripted-remote.ts';
@@ -19,7 +20,18 @@ export function loadModules(): Promise<void> {
   return loading;
 }
 
+/** Makes a read of fresh or released memory give the same wrong bytes in every run. */
+function poisonMemory(): void {
+  poisonFreshBuffers();
+  const { give } = SlabPool.prototype;
+  SlabPool.prototype.give = function (slab) {
+    poison(slab);
+    give.call(this, slab);
+  };
+}
+
 async function runOnce(): Promise<void> {
+  poisonMemory();
   const { promise, resolve, reject } = Promise.withResolvers<void>();
   const [clock, random] = [systemClock, new SeededRandom(1)];
   const config = homeConfig({

@@ -1,17 +1,16 @@
 /** The log servers of a simulated cluster. Each start of the home is a takeover by another node. */
 import { type Clock, sleep } from '@godwit/runtime';
 import { EngineError } from '@godwit/storage';
-import type { Disk } from '@godwit/storage-local';
 import { MemoryLogs } from '@godwit/storage-local/memory-logs';
-import type { SimulatedDisk } from '@godwit/storage-local/simulated-disk';
 import type { SeededRandom } from '@godwit/testkit';
 import { ClusterNode, type TakeoverRule } from './cluster-node.ts';
+import type { SharedStorage, TakenDisk } from './shared-storage.ts';
 
 /** Upper bound on the time in which a home that reaches the log servers renews its lease. */
 export const leaseCheckMs = 20;
 const attemptsMax = 20;
 
-export class LogServers {
+export class LogServers implements SharedStorage {
   readonly #logs = new MemoryLogs(512 * 1024);
   readonly #clock: Clock;
   readonly #random: SeededRandom;
@@ -40,7 +39,7 @@ export class LogServers {
   }
 
   /** The standby node and a new one race. @returns the winner's replicated disk and its own files */
-  async takeOver(): Promise<{ disk: Disk; files: SimulatedDisk }> {
+  async takeOver(): Promise<TakenDisk> {
     const nodes = [this.#standby, this.#newNode()];
     this.#standby = this.#newNode();
     this.#active = nodes;
@@ -62,7 +61,7 @@ export class LogServers {
    * Lets the standby node start on its copy, and take over when it has preloaded that. The start
    * fails if the copy turns out to be too old. @returns null if the node has no copy
    */
-  preload(): { disk: Disk; files: SimulatedDisk } | null {
+  preload(): TakenDisk | null {
     const node = this.#standby;
     const early = node.standby();
     if (early === null) return null;
@@ -77,7 +76,6 @@ export class LogServers {
     return early;
   }
 
-  /** Lets the next node take over at once, as a home does that stops in order. */
   release(): Promise<void> {
     return this.#active[0].release();
   }
@@ -89,7 +87,6 @@ export class LogServers {
     return node;
   }
 
-  /** Ends the process of the home's node. */
   kill(): void {
     for (const node of this.#active) node.clock.end();
   }

@@ -2,22 +2,15 @@
 import type { Mesh } from '@godwit/broker';
 import type { Clock } from '@godwit/runtime';
 import type { ListenerConfig } from '@godwit/server';
-import type { Disk } from '@godwit/storage-local';
+import type { Disk, LocalLimits } from '@godwit/storage-local';
 import type { SimulatedDisk } from '@godwit/storage-local/simulated-disk';
 import { SeededRandom } from '@godwit/testkit';
 import type { ByteStream } from '@godwit/transport';
 import type { Model } from '../model/model.ts';
 import { EdgeStream } from './edge-stream.ts';
 import { Life, type LifeOptions } from './life.ts';
-import { type LogServers, leaseCheckMs } from './log-servers.ts';
-
-/** Small segments, so that a log has many, and a small quota, so that it is often full. */
-const engineLimits = {
-  segmentBytes: 8192,
-  entryBytesMax: 4096,
-  acceptBytesMax: 256 * 1024,
-  cacheBytesMax: 64 * 1024 * 1024,
-};
+import { leaseCheckMs } from './log-servers.ts';
+import type { SharedStorage } from './shared-storage.ts';
 
 export interface MachineOptions
   extends Pick<
@@ -34,10 +27,9 @@ export interface MachineOptions
     | 'mesh'
   > {
   readonly disk: SimulatedDisk;
-  /** With log servers, each process is another node of a cluster, and brings its own disk. */
-  readonly logServers: LogServers | null;
-  /** How long the engine may delay writes. */
-  readonly delays: { readonly syncIntervalMs: number; readonly paceMs: number };
+  /** With shared storage, each process runs on another machine, and brings its own disk. */
+  readonly shared: SharedStorage | null;
+  readonly engineLimits: () => Partial<LocalLimits>;
   readonly model: Model;
   /** Gives each process its own random numbers. */
   readonly nextSeed: () => number;
@@ -101,8 +93,8 @@ export class Machine {
   }
 
   acceptClient(stream: ByteStream, listener: Partial<ListenerConfig>): void {
-    const { model, clock, logServers } = this.#options;
-    if (logServers !== null) reportCloseLate(stream, clock);
+    const { model, clock, shared } = this.#options;
+    if (shared !== null) reportCloseLate(stream, clock);
     if (this.#life?.isReady)
       this.#life.accept(new EdgeStream(stream, model.watch(), clock.wallMs), listener);
     else stream.destroy();
@@ -118,7 +110,7 @@ export class Machine {
     const life = this.#life!;
     this.trace('stop');
     void life.stop().then(async () => {
-      if (this.#life === life) await this.#options.logServers?.release();
+      if (this.#life === life) await this.#options.shared?.release();
       if (this.#life !== life) return;
       // Releases the lock, as the end of a process does.
       this.disk.crash();
@@ -136,8 +128,8 @@ export class Machine {
     const life = new Life({
       ...this.#options,
       random: new SeededRandom(nextSeed()),
-      disk: this.#options.logServers === null ? this.disk : this.#takeOver(mayPreload),
-      engine: { limits: engineLimits, ...this.#options.delays },
+      disk: this.#options.shared === null ? this.disk : this.#takeOver(mayPreload),
+      engine: this.#engineOptions(),
       onRecovered: () => {
         this.#hasData = true;
         model.ready(isHomeOf);
@@ -175,13 +167,25 @@ export class Machine {
 
   /** Ends the process without telling the model. */
   end(): void {
-    this.#options.logServers?.kill();
+    this.#options.shared?.kill();
     this.#life?.end();
     this.#life = null;
   }
 
+  #engineOptions(): LifeOptions['engine'] {
+    const { config, engineLimits, shared } = this.#options;
+    const { bytesMax, cacheBytesMax, syncIntervalMs = 0, autosaveSeconds = 0 } = config().storage;
+    const paceMs = shared === null ? 4 : 20;
+    return {
+      limits: { ...engineLimits(), entryBytesMax: 4096, acceptBytesMax: bytesMax, cacheBytesMax },
+      syncIntervalMs,
+      autosaveMs: 1000 * autosaveSeconds,
+      paceMs: syncIntervalMs > 0 ? paceMs : 0,
+    };
+  }
+
   async #takeOver(mayPreload: boolean): Promise<Disk> {
-    const logs = this.#options.logServers!;
+    const logs = this.#options.shared!;
     const early = mayPreload ? logs.preload() : null;
     if (early !== null) this.trace('preload');
     const { disk, files } = early ?? (await logs.takeOver());

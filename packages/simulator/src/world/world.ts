@@ -5,6 +5,7 @@
 import { homeOf } from '@godwit/broker/internal';
 import { PacketType } from '@godwit/protocol';
 import type { Config, ListenerConfig } from '@godwit/server';
+import type { LocalLimits } from '@godwit/storage-local';
 import { SimulatedDisk } from '@godwit/storage-local/simulated-disk';
 import { FaultNetwork, SeededRandom, VirtualClock } from '@godwit/testkit';
 import {
@@ -17,14 +18,16 @@ import { Model } from '../model/model.ts';
 import { Backbone } from './backbone.ts';
 import { checkBooks } from './check-books.ts';
 import { Client } from './client.ts';
+import { Database } from './database.ts';
 import { EdgeStream } from './edge-stream.ts';
 import type { Feature } from './feature.ts';
-import { type ConfigChanges, homeConfig } from './home-config.ts';
+import { type ConfigChanges, homeConfig, newestDefaults } from './home-config.ts';
 import { type Fault, firstHome, type Life } from './life.ts';
 import type { Calendar } from './life-clock.ts';
 import { LogServers, leaseCheckMs } from './log-servers.ts';
 import { Machine } from './machine.ts';
 import { ScriptedRemote } from './scripted-remote.ts';
+import type { SharedStorage } from './shared-storage.ts';
 import type { Trace } from './trace.ts';
 
 const strategies = ['round-robin', 'least-inflight', 'sticky-client'] as const;
@@ -39,6 +42,8 @@ export class World {
   readonly backbone: Backbone | null = null;
   /** Null unless the only home runs in a cluster. */
   readonly logServers: LogServers | null = null;
+  /** The log servers or a database; null if the machines keep their data on their own disks. */
+  readonly shared: SharedStorage | null = null;
   readonly model: Model;
   readonly clients: readonly Client[];
   readonly trace: Trace;
@@ -51,6 +56,10 @@ export class World {
   listener: Partial<ListenerConfig> = {};
   /** The certificate that a client of a feature shows. */
   certificateOf: (clientId: string) => PeerCertificate | undefined = () => undefined;
+  /** Small segments, so that a log has many. */
+  engineLimits: Partial<LocalLimits> = { segmentBytes: 8192 };
+  /** The true time since which {@link isWell} has held whenever time passed. */
+  wellSinceMs = 0;
   #config: Config | null = null;
   /** The processes that are reading their configuration again. */
   readonly #reloading = new WeakSet<Life>();
@@ -81,6 +90,7 @@ export class World {
     const isSmall = random.chance(0.2);
     const receiveMaximum = random.pick([5, 100, 1024]);
     this.#outgoingMax = Math.min(20, receiveMaximum);
+    const isOlder = !switches.has('newest-defaults');
     this.#settings = {
       limits: {
         receiveMaximum,
@@ -90,8 +100,12 @@ export class World {
       },
       delivery: {
         queueFullPolicy: random.pick(['drop-newest', 'drop-oldest', 'reject']),
-        sharedStrategy: switches.has('balanced') ? 'balanced' : random.pick(strategies),
+        ...(switches.has('balanced') && { sharedStrategy: 'balanced' }),
+        ...(isOlder && !switches.has('balanced') && { sharedStrategy: random.pick(strategies) }),
       },
+      // The quota is small, so that the log is often full.
+      storage: { bytesMax: 256 * 1024, syncIntervalMs: switches.has('delayed-syncs') ? 5000 : 0 },
+      ...(switches.has('suspensions') && { acl: { missingRight: 'wait' } }),
     };
     this.model = new Model({
       wallMs: clock.wallMs,
@@ -119,7 +133,9 @@ export class World {
     if (switches.has('takeovers')) {
       const own = new SeededRandom(random.uint32());
       this.logServers = new LogServers(clock, own, fault.takeoverWithout);
-    }
+      this.shared = this.logServers;
+    } else if (switches.has('database'))
+      this.shared = new Database(clock, new SeededRandom(random.uint32()));
     this.#addMachine(firstHome, firstDisk);
     this.#followMap();
   }
@@ -131,6 +147,7 @@ export class World {
   /** The configuration that the operator has written. */
   get config(): Config {
     this.#config ??= homeConfig(
+      ...(this.switches.has('newest-defaults') ? newestDefaults : []),
       this.#settings,
       ...this.features.map(one => one.settings?.() ?? {}),
     );
@@ -147,9 +164,24 @@ export class World {
     return this.backbone === null || this.#isQuiet;
   }
 
+  /** Whether a missing right suspends a subscription, instead of ending it. */
+  get suspends(): boolean {
+    return this.switches.has('suspensions') || this.switches.has('newest-defaults');
+  }
+
+  /** Whether all homes are linked, and their storage takes every message. */
+  get isWell(): boolean {
+    return (
+      this.isLinked &&
+      this.machines.every(
+        ({ isHealthy, life }) => isHealthy && life!.server.broker.inspector.storage === 'ready',
+      )
+    );
+  }
+
   /** A cluster's home asks the log servers before it admits a client, and after it has stood still. */
   get leaseCheckMs(): number {
-    return this.logServers === null ? 0 : leaseCheckMs;
+    return this.shared === null ? 0 : leaseCheckMs;
   }
 
   /** The process of the first home, if it accepts clients. */
@@ -230,9 +262,10 @@ export class World {
     });
   }
 
-  /** Sets the free space on a machine's disk. */
-  setRoom({ disk, trace }: Machine, bytes: number): void {
-    trace(`room ${!Number.isFinite(bytes)}`);
+  /** Sets the free space on a machine's disk. With `shortage`, no file opens until the next call. */
+  setRoom({ disk, trace }: Machine, bytes: number, shortage: string | null = null): void {
+    trace(shortage ?? `room ${!Number.isFinite(bytes)}`);
+    disk.shortage = shortage;
     disk.bytesMax = disk.bytesUsed + bytes;
     this.model.troubled(this.machines.some(({ hasRoom }) => !hasRoom));
   }
@@ -250,7 +283,7 @@ export class World {
     }
     // A disk call that is under way may still fail.
     await this.clock.advance(1000);
-    const triesMax = this.switches.has('slow-starts') ? 20 : 5;
+    const triesMax = this.switches.has('slow-starts') || this.shared !== null ? 20 : 5;
     for (let tries = 0; tries < triesMax && !this.#isReady; tries += 1) {
       for (const machine of this.machines) if (!machine.isRunning) machine.boot();
       await this.clock.advance(5000);
@@ -260,10 +293,11 @@ export class World {
 
   /** Lets time pass, then runs the model's time-based checks. */
   async advance(ms: number): Promise<void> {
-    const wasQuiet = this.#isQuiet;
+    const [wasQuiet, wasWell] = [this.#isQuiet, this.isWell];
     this.#reload();
     await this.clock.advance(ms);
     if (this.#isReady) this.model.tick();
+    if (!wasWell || !this.isWell) this.wellSinceMs = this.clock.wallMs();
     this.model.ledger.transit.observe(wasQuiet && this.#isQuiet);
   }
 
@@ -323,7 +357,8 @@ export class World {
   newDisk(): SimulatedDisk {
     const { random, clock } = this;
     const disk = new SimulatedDisk({ random: new SeededRandom(random.uint32()), clock });
-    disk.latencyMaxMs = random.pick([0, 1, 5, 30]);
+    // With tiny files and batches, a slow disk would write only a few kilobytes a second.
+    disk.latencyMaxMs = random.pick(this.switches.has('knobs') ? [0, 1, 2, 3] : [0, 1, 5, 30]);
     return disk;
   }
 
@@ -339,18 +374,16 @@ export class World {
   }
 
   #addMachine(name: string, disk: SimulatedDisk): void {
-    const { clock, model, backbone, logServers } = this;
+    const { clock, model, backbone, shared } = this;
     const calendar = this.switches.has('own-calendars') ? this.#ownCalendar() : this.calendar;
     const machine = new Machine({
-      ...{ name, clock, calendar, model, disk, logServers },
+      ...{ name, clock, calendar, model, disk, shared },
       config: () => this.config,
       remote: this.remote,
       hooks: own => this.features.reduce((hooks, feature) => feature.hooks?.(hooks) ?? hooks, own),
       hasAlarms: this.switches.has('alarms'),
       startsSlowly: this.switches.has('slow-starts'),
-      delays: this.switches.has('delayed-syncs')
-        ? { syncIntervalMs: 5000, paceMs: logServers === null ? 4 : 20 }
-        : { syncIntervalMs: 0, paceMs: 0 },
+      engineLimits: () => this.engineLimits,
       fault: this.#fault,
       mesh: lifeClock => backbone?.optionsOf(name, lifeClock),
       nextSeed: () => {
