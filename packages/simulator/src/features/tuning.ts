@@ -42,7 +42,8 @@ export function knobs({ random, world }: Plant): Feature {
 }
 
 /** Only the house is acknowledged from memory. The other models rely on the full promise. */
-export function autosave({ random }: Plant): Feature {
+export function autosave({ random, world }: Plant): Feature {
+  world.model.ledger.autosaves = true;
   const storage = {
     autosaveSeconds: random.pick([1, 5]),
     ackRules: [

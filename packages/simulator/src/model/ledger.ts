@@ -15,6 +15,8 @@ export class Ledger {
   reassignments: number;
   /** How often the data was imported. An import repeats an unfinished feed of retained messages. */
   imports = 0;
+  /** The broker sends QoS 1 messages before they are stored, so a crash may free their identifiers. */
+  autosaves = false;
   readonly retained: RetainedBook;
   readonly published: Map<string, Published>;
   readonly transit: Transit;

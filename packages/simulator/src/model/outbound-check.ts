@@ -125,7 +125,8 @@ export class OutboundCheck {
     const isSame = before.message === message && before.qos === packet.qos;
     const hasCrashed = before.crashes !== this.#ledger.crashes;
     if (this.#session.isVague) return isSame;
-    if (!before.isOver && !isSame && !before.isReceived) {
+    const mayBeUnsaved = hasCrashed && before.qos === 1 && this.#ledger.autosaves;
+    if (!before.isOver && !isSame && !before.isReceived && !mayBeUnsaved) {
       this.#fail(packet, `${before.message?.name} is in flight with that packet identifier`);
     }
     if (!isSame) return false;
