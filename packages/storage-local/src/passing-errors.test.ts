@@ -99,6 +99,27 @@ test('a log without a file descriptor refuses as a full one does, and names the 
   assert.deepEqual(healths.at(-1), ['full', undefined]);
 });
 
+test('a new file whose name cannot be synced is removed, and made again later', async () => {
+  const { world, state, started, healths } = await failing('syncDirectory', 'EMFILE');
+  await world.clock.advance(1000);
+  const syncDirectory = world.disk.syncDirectory.bind(world.disk);
+  const open = world.disk.open.bind(world.disk);
+  let isNew = false;
+  world.disk.open = (name, create) => {
+    isNew = create && name.endsWith('.log');
+    return open(name, create);
+  };
+  world.disk.syncDirectory = () => {
+    state.isFailing = isNew && state.failures === 0;
+    return syncDirectory();
+  };
+  for (let n = 0; n < 40; n += 1) {
+    started.engine.accepts.offer(new Uint8Array(2 * KIB), 0, 2 * KIB, 1);
+    await world.clock.advance(500);
+  }
+  assert.deepEqual([state.failures, healths.at(-1)?.[0] ?? 'ready'], [1, 'ready']);
+});
+
 test('a new data format waits for a file descriptor', async () => {
   const { world, state, started } = await failing('open', 'EMFILE');
   state.isFailing = true;

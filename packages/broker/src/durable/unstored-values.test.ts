@@ -145,6 +145,7 @@ for (const full of [['a'], ['b'], ['a', 'b']]) {
     for (const text of ['1', '2']) retain(sender, topic, text);
     deepEqual(await textsAt(hub), ['1', '2']);
     deepEqual(await valuesOf(await world.connected(world.keyOn('a', 'late'))), ['2']);
+    for (const { metrics } of world.brokers.values()) equal(metrics.messagesDroppedStorageFull, 0);
     for (const home of full) world.engines.get(home)!.setFull(false);
     await world.clock.advance(1000);
     for (const home of ['a', 'b']) world.crash(home);

@@ -28,6 +28,8 @@ test('the engine bounds no table that the limits of the broker bound', async t =
     'userBytesMax',
     'cacheBytesMax',
     'segmentBytes',
+    'segmentBytesMin',
+    'batchBytesMax',
   ]);
 });
 
