@@ -54,12 +54,16 @@ return count`;
 /** The policies that evict only keys with an expiry, which the records never have. */
 const safePolicies = ['noeviction', ...['lru', 'lfu', 'random', 'ttl'].map(by => `volatile-${by}`)];
 
+/** A broker steps down after five seconds without a write, so a silent sentinel must cost far less. */
+const nextSentinelMs = 250;
+
 export const openTable: OpenTable = (remote, { name, timeoutMs, needsPrimary }) => {
-  const context = { name, brokerId: '', clock: systemClock };
+  const hasSentinels = remote.urls[0].searchParams.has('sentinel');
+  const nextServerMs = hasSentinels ? nextSentinelMs : undefined;
+  const context = { name, brokerId: '', clock: systemClock, nextServerMs };
   // The braces keep all keys on one node of a Redis Cluster.
   const prefix = `godwit:{${name}}:`;
   const prepare = async (connection: RedisConnection): Promise<RecordTable> => {
-    const hasSentinels = remote.urls[0].searchParams.has('sentinel');
     const guard = hasSentinels ? new SentinelGuard(remote, connection, context) : null;
     const table = new RedisRecords(connection, prefix, guard);
     // A node of a cluster redirects this read if another node has the keys.

@@ -67,6 +67,8 @@ export interface FlowContext {
   readonly line?: LinkSpeed;
   /** Watches the remote's servers. If it is absent, only the timeout of a call notices a dead server. */
   readonly servers?: ServerWatch;
+  /** How long a new connection waits for a silent server before it also tries the next. Default: 3 s. */
+  readonly nextServerMs?: number | undefined;
   /** The remote's short-lived credential. Absent: each connection fetches its own. */
   readonly credential?: SharedCredential;
   /** MQTT: some flow reads from this remote, so a shared connection must keep its session. */

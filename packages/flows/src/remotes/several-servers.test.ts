@@ -68,6 +68,13 @@ test('a server that is down is asked again while another one is silent', async (
   ]);
 });
 
+test('nextServerMs shortens the wait for a silent server', async () => {
+  const { clock, steps, flow, open } = setUp({ a: never, b: 0, c: 0 });
+  Object.assign(flow, { nextServerMs: 250 });
+  await Promise.all([open(), clock.advance(1000)]);
+  equal(steps.at(-1), 'use b 250');
+});
+
 test('a silent server comes last for a minute', async () => {
   const { clock, flow, open } = setUp({ a: never, b: 0, c: 0 });
   const order = (): string =>

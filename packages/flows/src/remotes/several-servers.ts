@@ -12,7 +12,7 @@ export const patienceMs = 3000;
 /** The other servers are probed only if the server in use takes longer than this. */
 const probeMs = 1000;
 
-type Flow = Pick<FlowContext, 'clock' | 'servers'>;
+type Flow = Pick<FlowContext, 'clock' | 'servers' | 'nextServerMs'>;
 
 /** @param abandoned aborts if the attempt's result will not be used, so that it must close everything */
 export type Connect<T> = (url: URL, abandoned: AbortSignal) => Promise<T>;
@@ -62,7 +62,7 @@ export function connectInTurn<T>(
   };
   const tryNext = (): void => {
     timer?.cancel();
-    if (urls.length > 1) timer = flow?.clock.after(patienceMs, tryNext);
+    if (urls.length > 1) timer = flow?.clock.after(flow.nextServerMs ?? patienceMs, tryNext);
     const url = waiting.shift();
     if (url === undefined) return;
     const attempt = new AbortController();
