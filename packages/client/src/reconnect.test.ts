@@ -53,3 +53,19 @@ test('an attempt that hangs is replaced, and a closed client stays closed', asyn
   await clock.settle();
   deepEqual([client.state, dialled.length, clock.timerCount], ['closed', 1, 0]);
 });
+
+test('a retry that gets no CONNACK is replaced after 3 s, but the first attempt keeps its time', async t => {
+  const network = new ScriptedNetwork();
+  network.script = () => [];
+  const client = network.client(t, { connectTimeoutMs: 20_000 });
+  await network.clock.settle();
+  client.reconnect();
+  await network.clock.advance(19_000);
+  equal(network.dialled.length, 1);
+  await network.clock.advance(3000);
+  equal(network.dialled.length, 2);
+  network.script = () => undefined;
+  client.reconnect();
+  await network.clock.advance(5000);
+  deepEqual([network.dialled.length, client.state], [3, 'connected']);
+});

@@ -52,6 +52,8 @@ export class Dialer implements ConnectionHandlers {
   /** When the connection was accepted. */
   #connectedAt: number | undefined;
   #isEnding = false;
+  /** An attempt or a connection has ended, and the client has gone on. */
+  #hasFailed = false;
 
   constructor(session: Session, urls: URL[], transport: Transport, handlers: DialerHandlers) {
     this.#session = session;
@@ -89,11 +91,27 @@ export class Dialer implements ConnectionHandlers {
   /** Like {@link wake}, but also replaces an attempt that has not reached its server, and waits less. */
   reconnect(): void {
     this.#backoff = undefined;
-    if (this.#connection) this.#connection.keepAlive?.wake(limits.probeMs);
+    if (this.state === 'connected') this.#connection?.keepAlive?.wake(limits.probeMs);
+    else if (this.#connection) this.#hurryAttempt();
     else if (this.#abort && this.state !== 'closed' && !this.isStopped) {
       this.#abort.abort();
       this.#redial();
     }
+  }
+
+  /** Gives a retry that waits for its CONNACK only as long as a silent connection. */
+  #hurryAttempt(): void {
+    const attempt = this.#timer;
+    if (!this.#hasFailed || attempt === undefined) return;
+    const probe = this.#session.clock.after(limits.probeMs, () =>
+      this.cut(new MqttError('timeout', limits.probeMs)),
+    );
+    this.#timer = {
+      cancel() {
+        attempt.cancel();
+        probe.cancel();
+      },
+    };
   }
 
   /** Whether no attempt follows until `dial` is called. The session's state stays. */
@@ -175,6 +193,7 @@ export class Dialer implements ConnectionHandlers {
       this.#handlers.onClosed(error);
       return;
     }
+    this.#hasFailed = true;
     this.state = delayMs > 0 ? 'waiting' : 'connecting';
     this.#timer =
       delayMs === Infinity ? undefined : this.#session.clock.after(delayMs, () => this.#redial());
