@@ -100,9 +100,16 @@ export class RetainedOrder {
 
   /**
    * Notes a peer's message with RETAIN.
+   * @param isAhead the message has bypassed its sender's log, where older ones may still wait
    * @returns whether the message is to become the retained one
    */
-  onArrived(message: Message, from: string, envelope: Envelope, ageMs: number): boolean {
+  onArrived(
+    message: Message,
+    from: string,
+    envelope: Envelope,
+    ageMs: number,
+    isAhead = false,
+  ): boolean {
     const { context, settings, time, isStarting } = this.#table;
     const { topic, publisher } = message;
     // Version 0.4.0 sends no time.
@@ -118,7 +125,7 @@ export class RetainedOrder {
     if (envelope.keep === undefined) return false;
     if (envelope.timeUs !== undefined && this.#isOlder(write, ageMs, this.#kept.get(topic)))
       return false;
-    this.#kept.set(topic, write);
+    this.#kept.set(topic, isAhead ? { ...write, isAhead } : write);
     return true;
   }
 
@@ -127,7 +134,8 @@ export class RetainedOrder {
    * off, so the age must agree: a write that followed the retained one's PUBACK always replaces it.
    */
   #isOlder(write: Write, ageMs: number, kept: Write | undefined): boolean {
-    if (kept === undefined || kept.home === write.home || kept.timeUs <= write.timeUs) return false;
+    if (kept === undefined || kept.timeUs <= write.timeUs) return false;
+    if (kept.home === write.home && !kept.isAhead) return false;
     const laterMs = write.arrivedAtMs - ageMs - kept.arrivedAtMs;
     return laterMs < (kept.qos === 0 ? this.#table.settings.leaseMs / 30 : -ageErrorMs);
   }

@@ -13,6 +13,8 @@ export interface Write {
   readonly publisher: string;
   readonly qos: QoS;
   readonly isWill: boolean;
+  /** A full disk has made the write overtake the earlier ones of its home. */
+  readonly isAhead?: boolean;
   /** The result of {@link digestOf}. */
   readonly digest: number;
 }

@@ -232,7 +232,9 @@ export class PeerDelivery {
     // Even a message that is dropped here is noted, or its sender would take it for lost.
     if (hasCopies) this.#noteCopies(from, message, envelope);
     if (this.#order.isOutdatedWill(message, envelope)) return undefined;
-    const isNewest = message.retain && this.#order.onArrived(message, from.name, envelope, ageMs);
+    const isNewest =
+      message.retain &&
+      this.#order.onArrived(message, from.name, envelope, ageMs, lane === Lane.none);
     const isKept = isNewest && !(envelope.ifRoom && this.#givesUp(message));
     durability?.acceptor.begin(message);
     // An expiry of 0 reaches connected subscribers on one broker, so a short hop does not count.
