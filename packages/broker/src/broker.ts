@@ -173,7 +173,7 @@ export class Broker {
    * Publishes messages in order, up to the first one that is invalid or finds no room. Resolves when
    * they are as durable as acknowledged messages of a client. A call also ends early after 20 ms of
    * checking schemas.
-   * @param waitsForQos0 with false, a call with only QoS 0 waits for no sync, as a client does not
+   * @param waitsForQos0 with false, QoS 0 waits neither for a sync nor for room on the disk, like a client's
    */
   publishDurably(
     messages: readonly MessageInit[],
@@ -183,7 +183,7 @@ export class Broker {
       this.#context,
       this.#assembly.lifecycle.phase === 'running' ? messages : [],
       false,
-      waitsForQos0 || messages.some(({ qos }) => qos > 0),
+      waitsForQos0,
     );
   }
 

@@ -27,6 +27,11 @@ const senders = {
   'MQTT 5.0': async (world: DurableWorld) => retain.bind(null, await world.connected()),
   'MQTT 3.1.1': async (world: DurableWorld) =>
     retain.bind(null, await world.connected({ clientId: 'old', protocolVersion: 4 })),
+  'a bridge': async (world: DurableWorld) => (topic: string, text: string) =>
+    void world.broker.publishDurably(
+      [{ topic, payload: Buffer.from(text), qos: 0, retain: true }],
+      false,
+    ),
   'the program': async (world: DurableWorld) => (topic: string, text: string) =>
     void world.broker.publish(topic, text, { retain: true }),
 };
@@ -154,3 +159,23 @@ for (const full of [['a'], ['b'], ['a', 'b']]) {
     deepEqual(await valuesOf(await world.connected('next')), ['2']);
   });
 }
+
+test('an older value that has waited in the log does not replace one that was sent at once', async () => {
+  const world = new MeshWorld(['a', 'b'], { disk: 'manual' });
+  const sync = async (): Promise<void> => {
+    for (let round = 0; round < 20; round += 1) {
+      for (const engine of world.engines.values()) engine.sync();
+      await world.clock.advance(50);
+    }
+  };
+  await Promise.all([world.start('a'), world.start('b'), sync().then(sync)]);
+  const topic = world.keyOn('b', 't');
+  const sender = await world.connected(world.keyOn('a', 'sender'));
+  retain(sender, topic, 'old');
+  await world.clock.advance(2000);
+  world.engines.get('a')!.setFull(true);
+  retain(sender, topic, 'new');
+  await world.clock.advance(2000);
+  await sync();
+  deepEqual(await valuesOf(await world.connected(world.keyOn('b', 'late'))), ['new']);
+});

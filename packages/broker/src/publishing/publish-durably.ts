@@ -44,6 +44,7 @@ interface Batch {
   /** What the caller has to wait for before it publishes more. */
   readonly behind: Set<Promise<void>>;
   readonly isChecked: boolean;
+  readonly waitsForQos0: boolean;
   /** The time spent on the routes' steps so far. */
   checkedMs: number;
 }
@@ -53,20 +54,20 @@ const checkedMsMax = 20;
 
 /**
  * @param isChecked the messages passed their routes' steps when they arrived
- * @param needsSync with false, the call waits for the disk only if that has fallen behind
+ * @param waitsForQos0 with false, QoS 0 passes a full disk, and waits only for one that has fallen behind
  */
 export async function publishDurably(
   context: DurablePublishContext,
   messages: readonly MessageInit[],
   isChecked = false,
-  needsSync = true,
+  waitsForQos0 = true,
 ): Promise<PublishedDurably> {
   const { durability, homes } = context;
   const starting = homes?.waitForStart();
   if (starting) await starting;
   let count = 0;
   let fault: string | null = null;
-  const batch: Batch = { behind: new Set(), isChecked, checkedMs: 0 };
+  const batch: Batch = { behind: new Set(), isChecked, waitsForQos0, checkedMs: 0 };
   try {
     while (count < messages.length && publish(context, messages[count], batch)) count += 1;
   } catch (error) {
@@ -79,7 +80,7 @@ export async function publishDurably(
     batch.behind.add(new Promise(arrived => homes.afterArrival(null, false, arrived)));
   // With autosave, this turn hands the entries to their receivers, and a PUBACK waits for no more.
   const { bytes, bytesMax } = context.memory.unwritten;
-  const waits = needsSync || bytes > bytesMax;
+  const waits = waitsForQos0 || messages.some(({ qos }) => qos > 0) || bytes > bytesMax;
   if (waits && durability?.engine.accepts.autosaves)
     await new Promise<void>(next => context.clock.defer(next));
   if (waits && durability?.acceptor.isPending) {
@@ -102,7 +103,8 @@ function publish(context: DurablePublishContext, init: MessageInit, batch: Batch
   }
   if (route.hasControl && !admitsTopic(context, null, route.topic))
     throw new RangeError(controlCharacterFault);
-  if (durability?.isFull && needsStorage(message, route)) return false;
+  const mustBeStored = init.qos > 0 || batch.waitsForQos0;
+  if (mustBeStored && durability?.isFull && needsStorage(message, route)) return false;
   if (isBlocked(context, message, route)) return false;
   if (route.steps.length > 0 && !batch.isChecked) {
     if (batch.checkedMs >= checkedMsMax) return false;
@@ -125,7 +127,8 @@ function publish(context: DurablePublishContext, init: MessageInit, batch: Batch
   }
   // The publisher of a message that was checked on arrival has had its acknowledgement already.
   const distributed = distribute(context, message, route, null, 0, !batch.isChecked);
-  if (distributed === unstored || distributed === unsaved) return false;
+  if (distributed === unstored && !mustBeStored) context.metrics.messagesDroppedStorageFull += 1;
+  if (distributed === unstored || distributed === unsaved) return !mustBeStored;
   if (distributed.reasonCode !== ReasonCode.quotaExceeded) return true;
   throw new RangeError('a limit on retained messages is reached');
 }
