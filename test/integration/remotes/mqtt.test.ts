@@ -148,6 +148,27 @@ for (const version of ['5', '3.1.1'] as const) {
   });
 }
 
+test('a message that expires while it waits for its turn is not sent', async () => {
+  const texts: string[] = [];
+  await using server = await socketBroker({
+    hooks: { onPublish: (_, { payload }) => void texts.push(Buffer.from(payload).toString()) },
+  });
+  await using flow = await startFlow({ url: `mqtt://127.0.0.1:${server.port}?rate=1` }, 'paced');
+  await flow.until(({ state }) => state === 'flowing');
+  const messageOf = (text: string, messageExpiryInterval: number) =>
+    ({
+      topic: 'site/a',
+      payload: Buffer.from(text),
+      qos: 1,
+      retain: false,
+      properties: { messageExpiryInterval },
+    }) as const;
+  const brief = Array.from({ length: 8 }, () => messageOf('brief', 1));
+  await flow.broker.publishDurably([...brief, messageOf('lasting', 600)]);
+  await eventually(() => assert.equal(texts.at(-1), 'lasting'));
+  assert.ok(texts.length <= 3, texts.join());
+});
+
 test('client identifiers differ between brokers, and a takeover is named', async () => {
   await using server = await socketBroker();
   const address = { url: `mqtt://127.0.0.1:${server.port}` };

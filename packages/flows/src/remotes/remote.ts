@@ -164,6 +164,8 @@ export interface FlowRecord extends SourceRecord {
   readonly isState?: boolean;
   /** With `whenOffline`: the record is sent only on a connection that was open by this monotonic time. */
   readonly connectedByMs?: number | undefined;
+  /** The monotonic time at which the expiry interval in `properties` ends. */
+  readonly expiresAtMs?: number | undefined;
   /** The rule has written the payload as JSON on one line, so a target need not check it. */
   readonly isJson?: boolean;
   /** The fields of the payload that the rule has made of bytes, which JSON has as base64. */

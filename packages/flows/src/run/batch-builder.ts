@@ -195,6 +195,9 @@ export class BatchBuilder {
     const list = this.isStored(position) ? batch.present : batch.records;
     const { length } = list;
     const secondsLeft = this.#secondsLeft(message);
+    const expiresAtMs = secondsLeft
+      ? this.#parts.clock.monotonicMs() + 1000 * secondsLeft
+      : undefined;
     let isEcho = false;
     let [unmarked, marked]: (PublishProperties | undefined)[] = [];
     for (let index = 0; index < records.length; index += 1) {
@@ -220,6 +223,7 @@ export class BatchBuilder {
           retain,
           qos,
           connectedByMs,
+          expiresAtMs,
           properties,
           position,
           index,

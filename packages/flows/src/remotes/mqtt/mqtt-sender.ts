@@ -205,13 +205,24 @@ export class MqttSender {
       }
       while (flight.length - answered >= Math.min(this.#window, inflightMax))
         await flight[answered++];
-      const waitMs = sending.isStopped ? 0 : this.pace.takeTurn();
+      const isIdle = sending.isStopped || this.#secondsLeft(record) === 0;
+      const waitMs = isIdle ? 0 : this.pace.takeTurn();
       if (waitMs > 0) await sleep(this.#flow.clock, waitMs, this.#closing.signal);
       if (sending.isStopped) break;
+      if (this.#secondsLeft(record) === 0) {
+        sending.answers.set(record, { record });
+        continue;
+      }
       const count = firstCount + (sending.isDryRun ? 0 : flight.length);
       flight.push(this.#sendOne(record, count, sending).then(onProgress));
     }
     await Promise.all(flight);
+  }
+
+  /** The rest of a record's expiry interval, which goes on while the record waits for the line. */
+  #secondsLeft({ expiresAtMs }: FlowRecord): number | undefined {
+    if (expiresAtMs === undefined) return undefined;
+    return Math.max(0, Math.ceil((expiresAtMs - this.#flow.clock.monotonicMs()) / 1000));
   }
 
   async #sendOne(record: FlowRecord, count: number, sending: Sending): Promise<void> {
@@ -260,7 +271,10 @@ export class MqttSender {
       retain: this.#retains(record),
     };
     if (client.protocolVersion === 5) {
-      const { messageExpiryInterval: seconds, ...others } = properties;
+      const { messageExpiryInterval, ...others } = properties;
+      // The last second may end between the check in the window and this call.
+      const seconds =
+        record.expiresAtMs === undefined ? messageExpiryInterval : this.#secondsLeft(record) || 1;
       Object.assign(options, others);
       if (seconds !== undefined) options.expiryMs = Math.min(seconds, 0xffff_fffe) * 1000;
     }
