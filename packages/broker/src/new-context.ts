@@ -344,10 +344,10 @@ function policiesOf(
   return { queueFullPolicy, queueQos0, publishRatePolicy, sessionTakeover, unavailablePolicy };
 }
 
-function workerSilenceOf({ workerSilenceSeconds = 2 }: BrokerOptions): number {
-  if (Number.isInteger(workerSilenceSeconds) && workerSilenceSeconds >= 1)
+function workerSilenceOf({ workerSilenceSeconds = 0 }: BrokerOptions): number {
+  if (Number.isInteger(workerSilenceSeconds) && workerSilenceSeconds >= 0)
     return workerSilenceSeconds;
-  throw new RangeError('workerSilenceSeconds: expected a whole number of at least 1');
+  throw new RangeError('workerSilenceSeconds: expected a whole number of at least 0');
 }
 
 function checkOneOf<Name>(option: string, name: Name, names: readonly Name[]): void {

@@ -49,20 +49,19 @@ for (const home of ['a', 'b'])
       });
     }
 
-for (const workerSilenceSeconds of [2, 60])
-  for (const [limit, receiveMaximum, inflightMax, held] of [
-    ['its Receive Maximum', 30, 1024, 30],
-    ['inflightMax', 1000, 40, 40],
-    ['the backlog', 1000, 1024, 100],
-  ] as const)
-    test(`a worker gets all that ${limit} allows at once (silence: ${workerSilenceSeconds} s)`, async () => {
-      const shop = await Workshop.open({ workerSilenceSeconds, limits: { inflightMax } });
-      (await shop.worker('gone', 'a')).stream.destroy();
-      await shop.send(100);
-      const worker = await shop.worker('pool', 'a', { receiveMaximum });
-      equal((await shop.hold(worker, 0.01)).length, held);
-      equal((await shop.hold(worker, 70)).length, 0);
-    });
+for (const [limit, receiveMaximum, inflightMax, held] of [
+  ['its Receive Maximum', 30, 1024, 30],
+  ['inflightMax', 1000, 40, 40],
+  ['the backlog', 1000, 1024, 100],
+] as const)
+  test(`a worker gets all that ${limit} allows at once`, async () => {
+    const shop = await Workshop.open({ limits: { inflightMax } });
+    (await shop.worker('gone', 'a')).stream.destroy();
+    await shop.send(100);
+    const worker = await shop.worker('pool', 'a', { receiveMaximum });
+    equal((await shop.hold(worker, 0.01)).length, held);
+    equal((await shop.hold(worker, 70)).length, 0);
+  });
 
 for (const homes of ['aa', 'ab', 'bb', 'aab', 'abb'])
   for (const sessionExpiryInterval of [3600, 0])
@@ -126,13 +125,13 @@ for (const home of ['a', 'b'])
     ['with a window of its own', 1000, 100, false],
   ] as const)
     test(`a worker ${who} beside an idle one on home ${home} is named: ${isNamed}`, async () => {
-      const shop = await Workshop.open({ workerSilenceSeconds: 10 });
+      const shop = await Workshop.open();
       const { inspector } = shop.world.brokers.get('a')!;
       const slow = await shop.worker('slow', 'a', { receiveMaximum });
       await shop.send(jobs);
       await shop.world.clock.advance(20_000);
       await shop.worker('added', home);
-      await shop.world.clock.advance(9000);
+      await shop.world.clock.advance(1000);
       deepEqual([...inspector.hoardingWorkers()], []);
       await shop.world.clock.advance(3000);
       const clientId = shop.world.keyOn('a', 'slow');
@@ -143,6 +142,6 @@ for (const home of ['a', 'b'])
     });
 
 test('workerSilenceSeconds must be a whole number', () => {
-  for (const workerSilenceSeconds of [0, 1.5])
+  for (const workerSilenceSeconds of [-1, 1.5])
     throws(() => new Broker({ workerSilenceSeconds }), /workerSilenceSeconds: expected a whole/);
 });

@@ -15,6 +15,7 @@ import type { Backlog } from '../routing/shared-group.ts';
 import type { Member } from '../routing/subscription.ts';
 import { rightWaitMsMax } from '../session/rights/right-wait.ts';
 import { Session } from '../session/session.ts';
+import { SlowStart } from '../session/slow-start.ts';
 import { WorkerWindow } from '../session/worker-window.ts';
 import { Dealer } from './dealer.ts';
 import { EvenShare } from './even-share.ts';
@@ -131,7 +132,8 @@ export class GroupBacklog implements Backlog {
   }
 
   addWorker(session: Session): void {
-    session.window ??= new WorkerWindow();
+    const { clock, workerSilenceSeconds: seconds } = this.#context;
+    session.window ??= new WorkerWindow(seconds > 0 ? new SlowStart(clock, seconds) : null);
     session.window.backlogs.add(this);
   }
 

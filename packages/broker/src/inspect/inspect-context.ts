@@ -27,7 +27,6 @@ export interface InspectContext {
   readonly tenants: TenantTable;
   readonly sessions: SessionTable;
   readonly groups: GroupTable;
-  readonly workerSilenceSeconds: number;
   readonly attributes: AttributeTable<Session>;
   readonly admission: { readonly bans: Bans };
   readonly hookRunner: HookRunner;

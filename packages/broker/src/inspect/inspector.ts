@@ -234,11 +234,10 @@ export class Inspector {
     }
   }
 
-  /** For each balanced group, the worker that has kept jobs from an idle one for `workerSilenceSeconds`. */
+  /** For each balanced group, the worker that has kept jobs from an idle one for over two seconds. */
   *hoardingWorkers(): Generator<HoardingWorker, void, undefined> {
-    const { groups, workerSilenceSeconds } = this.#context;
-    for (const { filter, hoarder, hoardedSeconds } of groups.values()) {
-      if (hoarder === undefined || hoardedSeconds <= workerSilenceSeconds) continue;
+    for (const { filter, hoarder, hoardedSeconds } of this.#context.groups.values()) {
+      if (hoarder === undefined || hoardedSeconds <= 2) continue;
       yield { filter, clientId: hoarder.clientId, inflightMessages: hoarder.inflightMessages };
     }
   }

@@ -32,8 +32,8 @@ export interface BrokerOptions {
   /** Which member of a shared subscription gets a message; 'round-robin' by default. */
   readonly sharedStrategy?: SharedStrategyName;
   /**
-   * A worker of a balanced group that holds many jobs beside an idle worker for this long is
-   * reported by `inspector.hoardingWorkers`. Default: 2.
+   * Above 0, a worker of a balanced group starts slowly: it holds few long jobs, and gets more if it
+   * acknowledges nothing for this long. With 0, the default, it gets its whole window at once.
    */
   readonly workerSilenceSeconds?: number | undefined;
   /**

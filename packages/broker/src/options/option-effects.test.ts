@@ -141,16 +141,12 @@ const rows: { [Name in keyof BrokerOptions]-?: Row<BrokerOptions[Name]> } = {
     10,
     async bench => {
       await bench.start({ sharedStrategy: 'balanced' });
-      for (const jobs of [30, 0]) {
-        await subscribe(await bench.connect({ clientId: `holds ${jobs}` }), '$share/g/t', {
-          qos: 1,
-        });
-        for (let left = jobs; left > 0; left -= 1) bench.broker.publish('t', '', { qos: 1 });
-      }
+      await subscribe(await bench.connect({ clientId: 'worker' }), '$share/g/t', { qos: 1 });
+      for (let left = 30; left > 0; left -= 1) bench.broker.publish('t', '', { qos: 1 });
       await bench.clock.advance(5000);
-      return [...bench.broker.inspector.hoardingWorkers()].length;
+      return (await bench.broker.inspector.inflight('worker', 30))?.length;
     },
-    0,
+    4,
   ],
   checkPayloadFormat: [
     true,

@@ -210,7 +210,8 @@ export class Session extends Deadline implements SharedReceiver, QueueOwner {
     if (window === null || !this.isReady || this.outlet!.openRequests) return 0;
     // Up to half a second of work waits in the queue, so a fast worker never waits for the disk.
     const queuedMax = Math.min(window.perSecond, queue.messagesMax) >> 1;
-    return Math.max(0, this.inflightMax + queuedMax - this.load - window.promised);
+    const limit = Math.min(window.limit, this.inflightMax + queuedMax);
+    return Math.max(0, limit - this.load - window.promised);
   }
 
   /** Attaches the session's store. Call it before the session gets any message. */
@@ -393,6 +394,7 @@ export class Session extends Deadline implements SharedReceiver, QueueOwner {
     const packetId = this.context.large.takes(message) ? this.queue.reservePacketId() : 0;
     if (packetId === 0) return false;
     window.loans.set(packetId, loan);
+    window.slowStart?.beginRound(this.load);
     const header = publishHeader(1, member.retainAsPublished && message.retain, false);
     return outlet!.publish(message, header, packetId, member.identifiers);
   }
@@ -429,6 +431,7 @@ export class Session extends Deadline implements SharedReceiver, QueueOwner {
     if (this.#withdrawn !== null) this.forgetWithdrawn();
     if (!this.mayReceive(message)) return OfferOutcome.unauthorized;
     if (qos > 0) {
+      this.window?.slowStart?.beginRound(this.load + 1);
       if (groupFilter !== null) this.window?.noteJob(groupFilter, this.queue);
       if (!message.retain) return this.queue.take(message, qos, retain, identifiers, groupFilter);
       const { added, length } = this.queue;

@@ -1,6 +1,7 @@
 /** What a member of a balanced group has borrowed, and how fast it acknowledges messages. */
 import type { StoredDelivery } from './delivery.ts';
 import type { SessionQueue } from './session-queue.ts';
+import type { SlowStart } from './slow-start.ts';
 
 /** A message that stays in its group's stored queue while a worker has it. */
 export interface Loan {
@@ -33,10 +34,20 @@ export class WorkerWindow {
   readonly loans: Map<number, Loan> = new Map();
   /** The backlogs that wait for this worker. The backlog that it has served last comes last. */
   readonly backlogs: Set<WorkerBacklog> = new Set();
+  readonly slowStart: SlowStart | null;
   #acknowledgedThisSecond = 0;
   #acknowledgedLately = 0;
   /** The newest unbroken run of one group's messages in the session, by the queue's `added`. */
   readonly #run = { groupFilter: '', start: 0, end: 0 };
+
+  constructor(slowStart: SlowStart | null) {
+    this.slowStart = slowStart;
+  }
+
+  /** The limit of a slow start. A busy broker makes rounds long too, so a second of work always fits. */
+  get limit(): number {
+    return Math.max(this.slowStart?.limit ?? Number.POSITIVE_INFINITY, this.perSecond);
+  }
 
   /** The messages that the worker has lately acknowledged in a second. */
   get perSecond(): number {
@@ -62,13 +73,15 @@ export class WorkerWindow {
     return run.groupFilter === groupFilter && run.end === added && run.start <= added - length;
   }
 
-  acknowledged(packetId: number): void {
+  /** @param load the messages that the worker still has */
+  acknowledged(packetId: number, load: number): void {
     const loan = this.loans.get(packetId);
     if (loan !== undefined) {
       loan.lender.done(loan.delivery);
       this.loans.delete(packetId);
     }
     this.#acknowledgedThisSecond += 1;
+    this.slowStart?.acknowledged(load);
     for (const backlog of this.backlogs) backlog.wake();
   }
 
@@ -76,6 +89,7 @@ export class WorkerWindow {
   reset(): void {
     for (const { lender, delivery } of this.loans.values()) lender.recall(delivery);
     this.loans.clear();
+    this.slowStart?.reset();
     this.offlineSeconds = 0;
     this.#acknowledgedThisSecond = 0;
     this.#acknowledgedLately = 0;
@@ -84,6 +98,7 @@ export class WorkerWindow {
 
   /** Call this once a second. An idle worker keeps its rate, because it had no chance to show it. */
   sample(isConnected: boolean, load: number): void {
+    this.slowStart?.sample(isConnected, load, this.#acknowledgedThisSecond);
     const kept = load === 0 ? this.#acknowledgedLately : this.#acknowledgedLately >> 2;
     this.#acknowledgedLately = Math.max(kept, this.#acknowledgedThisSecond);
     this.#acknowledgedThisSecond = 0;

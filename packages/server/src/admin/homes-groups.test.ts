@@ -73,7 +73,7 @@ test('a backlog counts in the totals, and each group has a series until there ar
 
 test('alarms name a worker that hoards jobs, and the holders of messages that wait for a right', async () => {
   await using site = await AccessSite.start(
-    '[delivery]\nsharedStrategy = "balanced"\nworkerSilenceSeconds = 1\n[acl]\nstore = true\nmissingRight = "wait"',
+    '[delivery]\nsharedStrategy = "balanced"\n[acl]\nstore = true\nmissingRight = "wait"',
   );
   await site.addUser('ada', { rules: [everything] });
   const join = async (clientId: string, filter: string, receiveMaximum: number) => {

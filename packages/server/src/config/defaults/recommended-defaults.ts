@@ -95,7 +95,8 @@ export const recommendations: readonly Row[] = [
     key: 'delivery.workerSilenceSeconds',
     value: 60,
     since: '0.8',
-    reason: 'A worker that holds a batch for up to a minute then raises no alarm.',
+    reason:
+      'A worker with jobs of up to a minute then holds only a few, and the others get the rest.',
   },
 ];
 

@@ -63,10 +63,11 @@ export const deliveryKeys: Keys<DeliveryConfig> = {
       'member per topic. With `balanced`, a message waits for the group until a member is ready for it.',
   },
   workerSilenceSeconds: {
-    type: integer(1, 31_536_000),
+    type: integer(0, 31_536_000),
     help:
-      'With `balanced`, the alarm `queue-group-hoarded` names a worker that has held many jobs for ' +
-      'this long while another was idle. Set it above your longest job. Default: 2.',
+      'With `balanced` and a value above 0, a worker starts slowly: it holds few long jobs, and gets ' +
+      'more if it acknowledges nothing for this long. Set it above your longest job. With 0, a ' +
+      'worker gets its whole window at once, as thread pools and batch workers need. Default: 0.',
   },
   queueFullPolicy: {
     type: oneOf(queueFullPolicies),
