@@ -171,3 +171,10 @@ test('a worker with long jobs holds four for as long as the option says', async 
   equal((await shop.hold(worker, 29)).length, 4);
   equal((await shop.hold(worker, 5)).length, 96);
 });
+
+test('a worker with a window of its own gets it at once', async () => {
+  const shop = await Workshop.open({ workerSilenceSeconds: 60 });
+  const worker = await shop.worker('pool', 'a', { receiveMaximum: 32 });
+  await shop.send(100);
+  equal((await shop.hold(worker, 0.25)).length, 32);
+});

@@ -122,7 +122,8 @@ for (const home of ['a', 'b'])
   for (const [who, receiveMaximum, jobs, isNamed] of [
     ['without a window', 65_535, 21, true],
     ['with few jobs', 65_535, 20, false],
-    ['with a window of its own', 1000, 100, false],
+    ["with our client's default window", 1000, 100, true],
+    ['with a window of its own', 999, 100, false],
   ] as const)
     test(`a worker ${who} beside an idle one on home ${home} is named: ${isNamed}`, async () => {
       const shop = await Workshop.open();

@@ -32,8 +32,8 @@ export interface BrokerOptions {
   /** Which member of a shared subscription gets a message; 'round-robin' by default. */
   readonly sharedStrategy?: SharedStrategyName;
   /**
-   * Above 0, a worker of a balanced group starts slowly: it holds few long jobs, and gets more if it
-   * acknowledges nothing for this long. With 0, the default, it gets its whole window at once.
+   * Above 0, a balanced group's worker without a window below 1,000 starts slowly: it holds few long
+   * jobs, and gets more if it acknowledges nothing for this long. Default: 0.
    */
   readonly workerSilenceSeconds?: number | undefined;
   /**

@@ -210,7 +210,7 @@ export class Session extends Deadline implements SharedReceiver, QueueOwner {
     if (window === null || !this.isReady || this.outlet!.openRequests) return 0;
     // Up to half a second of work waits in the queue, so a fast worker never waits for the disk.
     const queuedMax = Math.min(window.perSecond, queue.messagesMax) >> 1;
-    const limit = Math.min(window.limit, this.inflightMax + queuedMax);
+    const limit = Math.min(window.limitOf(this), this.inflightMax + queuedMax);
     return Math.max(0, limit - this.load - window.promised);
   }
 

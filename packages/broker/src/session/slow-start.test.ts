@@ -4,6 +4,8 @@ import { VirtualClock } from '@godwit/testkit';
 import { SlowStart } from './slow-start.ts';
 import { WorkerWindow } from './worker-window.ts';
 
+const worker = { inflightMax: 1024, context: { limits: { inflightMax: 1024 } } };
+
 /** Keeps a worker's window full for each phase's seconds. @returns the messages that it holds at the end */
 async function heldAfter(
   parallel: number,
@@ -13,7 +15,7 @@ async function heldAfter(
   const window = new WorkerWindow(new SlowStart(clock, 600));
   let [load, running, jobMs] = [0, 0, 0];
   const fill = (): void => {
-    while (load < Math.min(window.limit, 1024)) {
+    while (load < Math.min(window.limitOf(worker), 1024)) {
       load += 1;
       window.slowStart!.beginRound(load);
     }

@@ -1,5 +1,5 @@
 /**
- * A further limit on the messages of a balanced group's worker, which `workerSilenceSeconds` turns on.
+ * Limits a balanced group's worker that has no window of its own, if `workerSilenceSeconds` is above 0.
  * It times one round of acknowledgements after another. It grows while more messages do not make a
  * round longer, as with a worker that does jobs in parallel, and shrinks when they only wait. A worker
  * that stays silent at its limit may be waiting for a full batch, so the limit then grows too.

@@ -26,6 +26,19 @@ export interface WorkerBacklog {
 /** A worker that acknowledges this many messages a second is fast. */
 const fastPerSecond = 100;
 
+/** The Receive Maximum that Godwit's client states if its program has chosen none. */
+const unchosenWindow = 1000;
+
+export interface Worker {
+  readonly inflightMax: number;
+  readonly context: { readonly limits: { readonly inflightMax: number } };
+}
+
+/** Whether a Receive Maximum or a rule has chosen this worker's window. */
+export function hasOwnWindow({ inflightMax, context }: Worker): boolean {
+  return inflightMax < Math.min(context.limits.inflightMax, unchosenWindow);
+}
+
 export class WorkerWindow {
   /** Messages that are promised to the worker, but not yet in its session. */
   promised = 0;
@@ -45,8 +58,9 @@ export class WorkerWindow {
   }
 
   /** The limit of a slow start. A busy broker makes rounds long too, so a second of work always fits. */
-  get limit(): number {
-    return Math.max(this.slowStart?.limit ?? Number.POSITIVE_INFINITY, this.perSecond);
+  limitOf(worker: Worker): number {
+    if (this.slowStart === null || hasOwnWindow(worker)) return Number.POSITIVE_INFINITY;
+    return Math.max(this.slowStart.limit, this.perSecond);
   }
 
   /** The messages that the worker has lately acknowledged in a second. */

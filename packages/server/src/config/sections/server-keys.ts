@@ -65,9 +65,9 @@ export const deliveryKeys: Keys<DeliveryConfig> = {
   workerSilenceSeconds: {
     type: integer(0, 31_536_000),
     help:
-      'With `balanced` and a value above 0, a worker starts slowly: it holds few long jobs, and gets ' +
-      'more if it acknowledges nothing for this long. Set it above your longest job. With 0, a ' +
-      'worker gets its whole window at once, as thread pools and batch workers need. Default: 0.',
+      'With `balanced` and a value above 0, a worker without a Receive Maximum below 1,000 starts ' +
+      'slowly: it holds few long jobs, and gets more if it acknowledges nothing for this long. Set it ' +
+      'above your longest job, or to 0 for such workers with thread pools or batches. Default: 0.',
   },
   queueFullPolicy: {
     type: oneOf(queueFullPolicies),
