@@ -17,6 +17,8 @@ export class Ledger {
   imports = 0;
   /** The broker sends QoS 1 messages before they are stored, so a crash may free their identifiers. */
   autosaves = false;
+  /** Whether a balanced group may have lost its last member since an event. Its former members then get what is left. */
+  mayBeDeserted: (filter: string, since: number) => boolean = () => false;
   readonly retained: RetainedBook;
   readonly published: Map<string, Published>;
   readonly transit: Transit;

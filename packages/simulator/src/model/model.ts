@@ -37,6 +37,8 @@ export interface ModelOptions {
   readonly rejects: boolean;
   /** There are several homes, so an acknowledged message may still be on its way. */
   readonly hasHops: boolean;
+  /** Shared subscriptions have the strategy `balanced`. */
+  readonly isBalanced?: boolean;
 }
 
 export class Model implements ConnectionModelEvents {
@@ -49,8 +51,14 @@ export class Model implements ConnectionModelEvents {
   #isTroubled: boolean;
   #troubleEndedMs: number;
 
-  constructor({ wallMs, note, mayDrop, rejects, hasHops }: ModelOptions) {
+  constructor({ wallMs, note, mayDrop, rejects, hasHops, isBalanced }: ModelOptions) {
     this.ledger = new Ledger(wallMs, note, hasHops);
+    if (isBalanced) {
+      this.ledger.mayBeDeserted = (filter, since) =>
+        !this.#clients
+          .values()
+          .some(({ session }) => session?.hasStayedIn(filter, since, wallMs()));
+    }
     this.#mayDrop = mayDrop;
     this.#rejects = rejects;
     this.#clients = new Map();

@@ -142,7 +142,9 @@ export class OutboundCheck {
     const { retain, qos } = packet;
     const session = this.#session;
     const ledger = this.#ledger;
-    const wanted = session.entitlement(message);
+    const wanted = session.entitlement(message, undefined, filter =>
+      ledger.mayBeDeserted(filter, message.firstIn),
+    );
     const { shares } = wanted;
     const feeds = message.retain
       ? session.feeds(message).filter(since => ledger.mayBeRetained(message, since))

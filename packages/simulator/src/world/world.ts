@@ -113,6 +113,7 @@ export class World {
       mayDrop: isSmall,
       rejects: this.#settings.delivery!.queueFullPolicy === 'reject',
       hasHops: homes > 1,
+      isBalanced: switches.has('balanced') || !isOlder,
     });
     this.network = new FaultNetwork({
       clock,
