@@ -180,8 +180,9 @@ class ArchiveReader {
         kind: 'session',
         clientId,
         owner,
-        expirySeconds,
-        expiresAtMs: this.#dateOf(expiresAtMs),
+        // A session that was to end with its connection has expired, but its will may still be due.
+        expirySeconds: Math.max(1, expirySeconds),
+        expiresAtMs: expirySeconds === 0 ? 1 : this.#dateOf(expiresAtMs),
         sentUpTo: mark.sentUpTo,
         received: mark.received,
         inbound: [...known].filter(id => id <= packetIdMax).sort((a, b) => a - b),

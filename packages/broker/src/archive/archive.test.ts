@@ -375,3 +375,14 @@ suite('rare records', () => {
     assert.equal(records.filter(({ kind }) => kind === 'retained').length, 2);
   });
 });
+
+test('a stored session that was to end with its connection is exported after a crash, and ends', async () => {
+  const engine = new HandEngine(true);
+  const world = await brokerOn(engine);
+  await subscribe(await world.connected({ clientId: 'last', ...durable }), 't', { qos: 1 });
+  await world.connected({ clientId: 'last', cleanStart: false });
+  await world.clock.advance(5000);
+  const imported = await brokerOn(await written(await recordsOf(engine.crash())), world);
+  await imported.clock.advance(1);
+  assert.equal(imported.broker.inspector.session('last'), undefined);
+});
