@@ -97,7 +97,7 @@ export class Rights implements Feature {
     for (const reading of readings.values()) {
       const isQueued = Math.max(reading.dueAtMs, world.wellSinceMs) + arrivalMs < nowMs;
       if (reading.isAcknowledged && isQueued && reading.sentAtMs > sinceMs)
-        reading.precedesDenial = true;
+        reading.precedesDenial ??= { subscribableSinceMs: deniedUntilMs.subscribe };
     }
   }
 

@@ -47,8 +47,12 @@ function consumer(plant: Plant, clientIds: readonly string[], filter: string): (
     const sinceMs =
       grantedAtMs.find(atMs => atMs > deniedUntilMs.subscribe) ?? Number.POSITIVE_INFINITY;
     const isKept = (number: number): boolean => {
-      const { precedesDenial = false, isSouth } = plant.readings.get(number)!;
-      return world.suspends && precedesDenial && (!isSouth || plant.southDeniedMsMax < holdUpMs);
+      const { precedesDenial, isSouth, sentAtMs } = plant.readings.get(number)!;
+      if (!world.suspends || precedesDenial === undefined) return false;
+      // An earlier suspension may have lasted until the next SUBACK.
+      const { subscribableSinceMs } = precedesDenial;
+      const wasSubscribed = grantedAtMs.some(atMs => atMs > subscribableSinceMs && atMs < sentAtMs);
+      return wasSubscribed && (!isSouth || plant.southDeniedMsMax < holdUpMs);
     };
     const [firstMs = Number.POSITIVE_INFINITY] = grantedAtMs;
     return [

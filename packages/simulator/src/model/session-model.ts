@@ -116,7 +116,8 @@ export class SessionModel {
 
   /** Whether the session has surely had a subscription from an event until now. */
   hasStayedIn(filter: string, since: number, nowMs: number): boolean {
-    return !this.isVague && nowMs < this.endsFromMs && this.current(filter)?.isSure(since) === true;
+    const isAlive = !this.isVague && this.endedAt === never && nowMs < this.endsFromMs;
+    return isAlive && this.current(filter)?.isSure(since) === true;
   }
 
   /** The subscription that a SUBSCRIBE or UNSUBSCRIBE of `filter` is about. */

@@ -31,7 +31,7 @@ export interface Reading {
   /** The true time at which it was acknowledged and, if it is delayed, due. */
   dueAtMs: number;
   /** It was sent while the consumers had all rights, and was in their queues before a right went. */
-  precedesDenial?: boolean;
+  precedesDenial?: { readonly subscribableSinceMs: number };
 }
 
 export class Plant implements Feature {
