@@ -33,7 +33,7 @@ export class Dealer {
   readonly queue: JobQueue;
   /** The messages that members have taken, which shows progress. */
   dealt = 0;
-  /** False once the messages that no member may receive have waited long enough for a right. */
+  /** Whether the backlog still keeps forbidden messages, in case a member gets the right to them. */
   mayWait = true;
   readonly #context: GroupContext;
   readonly #shareName: string;

@@ -74,7 +74,7 @@ export class GroupBacklog implements Backlog {
     return this.#dealers.map(({ queue }) => queue.holder);
   }
 
-  /** The messages that no member has. */
+  /** The number of messages that wait in the backlog, and that no worker holds. */
   get messages(): number {
     return this.#dealers.reduce((sum, { queue }) => sum + queue.length, 0);
   }

@@ -14,7 +14,7 @@ export class Roster {
   /** The current members that acknowledge messages, on this home and on the others. */
   readonly local: readonly Member[];
   readonly remote: readonly Member[];
-  /** The other homes that have such a member, and so a backlog of their own. */
+  /** The other homes that have a QoS 1 or 2 member of the group, and so a backlog of their own. */
   readonly peers: ReadonlySet<unknown>;
   /** The current members with QoS 0. Nothing shows when they are ready, so they get no backlog. */
   readonly unacknowledging: readonly Member[];

@@ -18,7 +18,7 @@ export interface Lender {
 }
 
 export interface WorkerBacklog {
-  /** The messages that no member has. */
+  /** The number of messages that wait in the backlog, and that no worker holds. */
   readonly messages: number;
   wake(): void;
 }
