@@ -43,6 +43,8 @@ export class Dealer {
   #owedUpTo = new Map<string, number>();
   /** For each member that joined later, the newest message that was meant for the others. */
   readonly #joinedAfter = new WeakMap<Member, number>();
+  /** The QoS 0 members that were not ready for a message that only they can take. */
+  readonly #awaited = new Set<Member>();
   #turn = 0;
   /** A message that no member may receive, and the number of the newest such message. */
   #forbidden: { readonly message: Message; upTo: number } | null = null;
@@ -77,6 +79,9 @@ export class Dealer {
   followRoster({ current, former }: Roster, before: Roster | null): void {
     const { queue } = this;
     const known = new Set(before?.current ?? current);
+    const hasLeft = ({ position }: Member): boolean => position < 0;
+    // A refused message may have waited for a member that has left. A lap would end a former's claim.
+    if (former.length === 0 && before?.all.some(hasLeft)) this.#forgetLaps();
     for (const member of current)
       if (!known.has(member)) this.#joinedAfter.set(member, queue.lastNumber);
     const owed = former.map(({ receiver: { clientId } }): [string, number] => {
@@ -97,14 +102,20 @@ export class Dealer {
     return this.#forbidden !== null;
   }
 
-  /** Gives a member another lap if it may have other rights now. Call this once a second. */
+  /** Gives a member another lap if it may end differently now. Call this once a second. */
   reviewLaps(): void {
+    if (this.#awaited.values().some(({ receiver }) => receiver.isReady)) this.#forgetLaps();
     const nowMs = this.#context.clock.monotonicMs();
     for (const [member, lap] of this.#laps) {
       const { outlet, receives } = member.receiver as Partial<Session>;
       const isSame = outlet === lap.outlet && receives === lap.receives;
       if (!isSame || member.position < 0 || nowMs - lap.sinceMs > lapMs) this.#laps.delete(member);
     }
+  }
+
+  #forgetLaps(): void {
+    this.#laps.clear();
+    this.#awaited.clear();
   }
 
   /** Gives messages to the members that are ready. @returns whether another step should follow */
@@ -116,9 +127,13 @@ export class Dealer {
       message => {
         const isTaken = (member: Member): boolean =>
           hasRoom(member, message.qos) &&
-          (!isFormerFilter(member.filter) || this.#isLeftToFormer(roster, message)) &&
+          (!isFormerFilter(member.filter) || this.#isLeftOver(roster, message)) &&
           this.#give(message, member);
-        return this.#nextReady(roster, isTaken) !== undefined || this.#passOver(roster, message);
+        return (
+          this.#nextReady(roster, isTaken) !== undefined ||
+          this.#giveWithQos0(roster, message) ||
+          this.#passOver(roster, message)
+        );
       },
     );
   }
@@ -185,15 +200,28 @@ export class Dealer {
     return false;
   }
 
-  /** A former member may discard what it gets, so it gets nothing that another member could take. */
-  #isLeftToFormer(roster: Roster, message: Message): boolean {
+  /** Whether no worker could take a message. Only then may a former or QoS 0 member, who may lose it. */
+  #isLeftOver(roster: Roster, message: Message): boolean {
     const knowsAll = this.#context.homes?.knowsAll !== false;
     return knowsAll && !roster.hasSuspended && !roster.hasWorkerFor(message);
   }
 
+  /** Gives a message that no worker could take to a member with QoS 0. @returns whether it did */
+  #giveWithQos0(roster: Roster, message: Message): boolean {
+    if (roster.unacknowledging.length === 0 || !this.#isLeftOver(roster, message)) return false;
+    if (roster.former.some(one => this.#isOwed(roster, one) && accepts(one, message))) return false;
+    const forwards = this.#context.homes?.forwardsJobs === true;
+    for (const member of roster.unacknowledging) {
+      const { isReady, isRemote } = member.receiver;
+      if (isReady && (!isRemote || forwards) && this.#give(message, member)) return true;
+      if (!isReady && accepts(member, message)) this.#awaited.add(member);
+    }
+    return false;
+  }
+
   /** The first ready member that passes `test`: on this home in turn, then on others, then a former. */
   #nextReady(roster: Roster, test: (member: Member) => boolean): Member | undefined {
-    const { local, remote, former, current } = roster;
+    const { local, remote, former } = roster;
     const forwards = this.#context.homes?.forwardsJobs;
     const isWorthAHop = ({ receiver }: Member): boolean =>
       receiver.load === 0 || !keepsUp(roster, this.queue.length, one => this.hasJobFor(one));
@@ -211,10 +239,12 @@ export class Dealer {
         return member;
       }
     }
-    // Without a current member, whatever is left would be dropped.
-    const isOwed = ({ receiver }: Member): boolean =>
-      current.length === 0 || this.queue.nextNumber <= this.#owedUpTo.get(receiver.clientId)!;
-    return former.find(member => isOwed(member) && passes(member));
+    return former.find(member => this.#isOwed(roster, member) && passes(member));
+  }
+
+  /** Whether a former member may get the next message. Without a current member, it would be dropped. */
+  #isOwed({ current }: Roster, { receiver }: Member): boolean {
+    return current.length === 0 || this.queue.nextNumber <= this.#owedUpTo.get(receiver.clientId)!;
   }
 
   #give(message: Message, member: Member): boolean {

@@ -170,6 +170,25 @@ for (const [home, disk] of [
       });
     }
 
+    for (const fate of ['is connected', 'returns', 'ends'] as const)
+      test(`jobs that only a member with QoS 0 could take leave the backlog if it ${fate}`, async () => {
+        const shop = await open();
+        const { world } = shop;
+        (await shop.worker('removed', 'a')).stream.destroy();
+        await shop.send(12, { properties: { contentType: 'x'.repeat(100) } });
+        await shop.worker('small', 'a', { maximumPacketSize: 100 });
+        let listener = await shop.worker('listener', home, {}, 0);
+        if (fate !== 'is connected') listener.stream.destroy();
+        await world.clock.advance(1000);
+        world.brokers.get('a')!.endSession(world.keyOn('a', 'removed'));
+        await world.clock.advance(3000);
+        if (fate === 'returns') listener = await shop.connect('listener', home);
+        if (fate === 'ends') world.brokers.get(home)!.endSession(world.keyOn(home, 'listener'));
+        if (fate === 'ends') await world.clock.advance(3000);
+        else deepEqual(await shop.work(listener), numbers(12));
+        equal(shop.group('a')!.waitingMessages, 0);
+      });
+
     test('a job that the idle workers may not take holds up no other, and comes to rest', async () => {
       const shop = await open({ hooks });
       const names = ['only-x', 'only-y', 'only-z'];

@@ -16,7 +16,7 @@ export class Roster {
   readonly remote: readonly Member[];
   /** The other homes that have a QoS 1 or 2 member of the group, and so a backlog of their own. */
   readonly peers: ReadonlySet<unknown>;
-  /** The current members with QoS 0. Nothing shows when they are ready, so they get no backlog. */
+  /** The current members with QoS 0. Nothing shows when they are ready, so a backlog goes to them last. */
   readonly unacknowledging: readonly Member[];
   /** The sessions on this home that acknowledge messages, including those of former members. */
   readonly sessions: readonly Session[];
