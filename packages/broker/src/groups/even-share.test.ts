@@ -1,51 +1,28 @@
 /** A worker holds at most its window and an even share of the open jobs, and gets that much at once. */
-import { deepEqual, equal, ok, throws } from 'node:assert/strict';
+import { deepEqual, equal, throws } from 'node:assert/strict';
 import { test } from 'node:test';
-import { PacketType, type PublishPacket } from '@godwit/protocol';
 import type { RawClient } from '@godwit/testkit';
 import { Broker } from '../broker.ts';
 import { numbers } from '../testing/mesh-clients.ts';
-import { textOf } from '../testing/test-broker.ts';
-import { jobsFilter, sorted, Workshop } from '../testing/workshop.ts';
+import { acknowledge, jobsFilter, Workshop } from '../testing/workshop.ts';
 
 const wide = { receiveMaximum: 1000 };
 
-/** Acknowledges this many full batches. @returns their payloads */
-async function doBatches(shop: Workshop, worker: RawClient, size: number, count: number) {
-  const held: PublishPacket[] = [];
-  const texts: string[] = [];
-  for (let steps = 0; texts.length < size * count; steps += 1) {
-    ok(steps < 200, `the worker has done ${texts.length}, and holds ${held.length}`);
-    held.push(...(await shop.hold(worker, 0.25)));
-    if (held.length < size) continue;
-    for (const packet of held.splice(0, size)) {
-      texts.push(textOf(packet));
-      if (packet.qos === 1) worker.send(answer(PacketType.puback, packet));
-      else worker.send(answer(PacketType.pubrec, packet));
-      if (packet.qos === 2) worker.send(answer(PacketType.pubcomp, packet));
-    }
-  }
-  return sorted(texts);
-}
-
-const answer = <Type>(type: Type, { packetId }: PublishPacket) => ({
-  type,
-  packetId,
-  reasonCode: 0,
-});
-
 for (const home of ['a', 'b'])
   for (const [session, sessionExpiryInterval] of Object.entries({ stored: 3600, passing: 0 }))
-    for (const [size, qos] of [
-      [10, 1],
-      [10, 2],
-      [100, 1],
+    for (const [size, qos, workerSilenceSeconds] of [
+      [10, 1, 0],
+      [10, 2, 0],
+      [100, 1, 0],
+      [10, 1, 2],
+      [10, 2, 2],
+      [100, 1, 2],
     ] as const) {
-      test(`batches of ${size} with QoS ${qos} reach a ${session} session on home ${home}`, async () => {
-        const shop = await Workshop.open();
+      test(`batches of ${size} with QoS ${qos} reach a ${session} session on home ${home} (silence: ${workerSilenceSeconds} s)`, async () => {
+        const shop = await Workshop.open({ workerSilenceSeconds });
         const worker = await shop.worker('batches', home, { ...wide, sessionExpiryInterval }, qos);
         await shop.send(3 * size, { qos });
-        deepEqual(await doBatches(shop, worker, size, 3), numbers(3 * size));
+        deepEqual((await shop.doBatches(worker, size, 3)).texts, numbers(3 * size));
       });
     }
 
@@ -97,7 +74,7 @@ test('the share shrinks with the open jobs', async () => {
   await shop.send(20);
   const held = await shop.hold(slow);
   await shop.work(other, 1);
-  slow.send(answer(PacketType.puback, held[0]));
+  acknowledge(slow, held[0]);
   await shop.world.clock.advance(3000);
   await shop.send(8);
   deepEqual([(await shop.hold(slow)).length, (await shop.hold(other)).length], [0, 8]);
@@ -110,7 +87,7 @@ test('a worker gets the next batch at once, after a flush and after a reconnect'
   for (let flushes = 0; flushes < 2; flushes += 1) {
     const held = await shop.hold(worker, 10);
     equal(held.length, 100);
-    for (const packet of held) worker.send(answer(PacketType.puback, packet));
+    for (const packet of held) acknowledge(worker, packet);
   }
   await shop.world.clock.advance(10);
   worker.stream.destroy();

@@ -1,5 +1,5 @@
 /** A publisher on home a and the workers of a balanced group, on two homes with virtual time. */
-import { equal } from 'node:assert/strict';
+import { equal, ok } from 'node:assert/strict';
 import { type ConnectProperties, PacketType, type PublishPacket, type QoS } from '@godwit/protocol';
 import type { RawClient } from '@godwit/testkit';
 import type { GroupInfo } from '../inspect/group-info.ts';
@@ -12,6 +12,12 @@ export const jobsFilter = '$share/workers/jobs/#';
 
 export function sorted(texts: Iterable<string>): string[] {
   return [...texts].sort((a, b) => Number(a) - Number(b));
+}
+
+/** Sends all answers to a message at once. */
+export function acknowledge(worker: RawClient, { qos, packetId }: PublishPacket): void {
+  const types = qos === 1 ? [PacketType.puback] : [PacketType.pubrec, PacketType.pubcomp];
+  for (const type of types) worker.send({ type, packetId, reasonCode: 0 });
 }
 
 export class Workshop {
@@ -83,6 +89,26 @@ export class Workshop {
       }
     }
     return sorted(texts);
+  }
+
+  /** Acknowledges this many full batches. @returns their payloads, and the time that they took */
+  async doBatches(
+    worker: RawClient,
+    size: number,
+    count: number,
+  ): Promise<{ texts: string[]; seconds: number }> {
+    const held: PublishPacket[] = [];
+    const texts: string[] = [];
+    let steps = 0;
+    for (; texts.length < size * count; steps += 1) {
+      ok(steps < 200, `the worker has done ${texts.length}, and holds ${held.length}`);
+      held.push(...(await this.hold(worker, 0.25)));
+      for (const packet of held.length < size ? [] : held.splice(0, size)) {
+        texts.push(textOf(packet));
+        acknowledge(worker, packet);
+      }
+    }
+    return { texts: sorted(texts), seconds: steps / 4 };
   }
 
   /** The messages that arrive within this time. None is acknowledged. */

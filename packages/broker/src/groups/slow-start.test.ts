@@ -1,59 +1,15 @@
 /** A worker that acknowledges only full batches gets them, although a slow start gives it four messages. */
 import { deepEqual, equal, ok } from 'node:assert/strict';
 import { test } from 'node:test';
-import { PacketType, type PublishPacket } from '@godwit/protocol';
-import type { RawClient } from '@godwit/testkit';
-import { numbers } from '../testing/mesh-clients.ts';
-import { textOf } from '../testing/test-broker.ts';
-import { sorted, Workshop } from '../testing/workshop.ts';
+import { acknowledge, Workshop } from '../testing/workshop.ts';
 
 const wide = { receiveMaximum: 1000 };
-
-/** Acknowledges this many full batches. @returns their payloads, and the time that they took */
-async function doBatches(shop: Workshop, worker: RawClient, size: number, count: number) {
-  const held: PublishPacket[] = [];
-  const texts: string[] = [];
-  let steps = 0;
-  for (; texts.length < size * count; steps += 1) {
-    ok(steps < 200, `the worker has done ${texts.length}, and holds ${held.length}`);
-    held.push(...(await shop.hold(worker, 0.25)));
-    if (held.length < size) continue;
-    for (const packet of held.splice(0, size)) {
-      texts.push(textOf(packet));
-      if (packet.qos === 1) worker.send(answer(PacketType.puback, packet));
-      else worker.send(answer(PacketType.pubrec, packet));
-      if (packet.qos === 2) worker.send(answer(PacketType.pubcomp, packet));
-    }
-  }
-  return { texts: sorted(texts), seconds: steps / 4 };
-}
-
-const answer = <Type>(type: Type, { packetId }: PublishPacket) => ({
-  type,
-  packetId,
-  reasonCode: 0,
-});
-
-for (const home of ['a', 'b'])
-  for (const [session, sessionExpiryInterval] of Object.entries({ stored: 3600, passing: 0 }))
-    for (const [size, qos] of [
-      [10, 1],
-      [10, 2],
-      [100, 1],
-    ] as const) {
-      test(`batches of ${size} with QoS ${qos} reach a ${session} session on home ${home}`, async () => {
-        const shop = await Workshop.open({ workerSilenceSeconds: 2 });
-        const worker = await shop.worker('batches', home, { ...wide, sessionExpiryInterval }, qos);
-        await shop.send(3 * size, { qos });
-        deepEqual((await doBatches(shop, worker, size, 3)).texts, numbers(3 * size));
-      });
-    }
 
 test('a worker waits only for its first batch, also if the next one fills slowly', async () => {
   const shop = await Workshop.open({ workerSilenceSeconds: 2 });
   const worker = await shop.worker('batches', 'a', wide);
   await shop.send(100);
-  const { seconds } = await doBatches(shop, worker, 100, 1);
+  const { seconds } = await shop.doBatches(worker, 100, 1);
   ok(seconds > 2 && seconds < 5, `${seconds} s`);
   await shop.send(105, {}, 100);
   equal((await shop.hold(worker, 60)).length, 5);
@@ -66,7 +22,7 @@ test('a worker gets its batch from the backlog of another home', async () => {
   await shop.worker('stuck', 'a', { receiveMaximum: 1 });
   await shop.send(201);
   const worker = await shop.worker('batches', 'b', wide);
-  equal((await doBatches(shop, worker, 100, 1)).texts.length, 100);
+  equal((await shop.doBatches(worker, 100, 1)).texts.length, 100);
 });
 
 test('a worker that was only slow gets no more until it has caught up', async () => {
@@ -77,7 +33,7 @@ test('a worker that was only slow gets no more until it has caught up', async ()
   equal(held.length, 16);
   let gotMore = 0;
   for (const packet of held.slice(0, 10)) {
-    worker.send(answer(PacketType.puback, packet));
+    acknowledge(worker, packet);
     gotMore += (await shop.hold(worker, 3)).length;
   }
   equal(gotMore, 1);
@@ -126,7 +82,7 @@ test('a worker that reconnects gets its next batch at once', async () => {
   const shop = await Workshop.open({ workerSilenceSeconds: 2 });
   const worker = await shop.worker('batches', 'a', wide);
   await shop.send(20);
-  await doBatches(shop, worker, 20, 1);
+  await shop.doBatches(worker, 20, 1);
   await shop.hold(worker, 3);
   worker.stream.destroy();
   await shop.send(100, {}, 20);
@@ -159,7 +115,7 @@ for (const seconds of [0.5, 1, 1.5, 10])
     while (sizes.length < 4) {
       const held = await shop.hold(worker, seconds);
       sizes.push(held.length);
-      for (const packet of held) worker.send(answer(PacketType.puback, packet));
+      for (const packet of held) acknowledge(worker, packet);
     }
     deepEqual(sizes, [4, 16, 64, 256]);
   });
