@@ -3,6 +3,7 @@ import { test } from 'node:test';
 import { PacketType } from '@godwit/protocol';
 import { HandEngine } from '../testing/hand-engine.ts';
 import { publishOf, subscribe, testBroker } from '../testing/test-broker.ts';
+import { jobsFilter, Workshop } from '../testing/workshop.ts';
 
 test('a message that comes to a session by two ways has two packet identifiers', async () => {
   const engine = new HandEngine(true);
@@ -94,3 +95,44 @@ for (const autosaves of [false, true]) {
     assert.deepEqual([canWait, canBuffer], [true, autosaves]);
   });
 }
+
+for (const [receiver, home, filter, qos, waits] of [
+  ['a session with QoS 1', 'a', 'jobs/#', 1, false],
+  ['a session with QoS 2', 'a', 'jobs/#', 2, true],
+  ['another home', 'b', 'jobs/#', 1, true],
+  ["a group's queue", 'a', jobsFilter, 1, true],
+] as const) {
+  test(`with autosave, an entry for ${receiver} ${waits ? 'is synced at once' : 'may stay in memory'}`, async t => {
+    const shop = await Workshop.open();
+    const subscriber = await shop.connect('subscriber', home);
+    await subscribe(subscriber, filter, { qos });
+    subscriber.stream.destroy();
+    await shop.world.clock.advance(100);
+    const { accepts } = shop.world.engines.get('a')!;
+    Object.assign(accepts, { autosaves: true });
+    const offer = t.mock.method(accepts, 'offer');
+    const publisher = await shop.world.connected(shop.world.keyOn('a', 'publisher'));
+    publisher.send(publishOf('jobs/any', 'one', { qos }));
+    await shop.world.clock.advance(100);
+    const [canWait] = offer.mock.calls[0].arguments.slice(4);
+    assert.equal(canWait, !waits);
+  });
+}
+
+test('with autosave, a repeated QoS 2 PUBLISH is not answered before the first is durable', async () => {
+  const engine = new HandEngine(true);
+  Object.assign(engine.accepts, { autosaves: true });
+  const { broker, connected } = testBroker({ engine, ack: 'memory' });
+  await broker.start();
+  const client = await connected({ clientId: 'c', properties: { sessionExpiryInterval: 60 } });
+  await subscribe(client, 'a', { qos: 1 });
+  const publisher = await connected();
+  engine.isAutomatic = false;
+  publisher.send(publishOf('a', 'one', { qos: 2 }));
+  await publisher.expect(PacketType.pubrec);
+  await client.expect(PacketType.publish);
+  publisher.send(publishOf('a', 'one', { qos: 2, dup: true }));
+  await publisher.expectNothing();
+  engine.sync();
+  await publisher.expect(PacketType.pubrec);
+});

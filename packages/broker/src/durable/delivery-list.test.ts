@@ -3,6 +3,7 @@ import { suite, test } from 'node:test';
 import { SeededRandom } from '@godwit/testkit';
 import { DeliveryList } from './delivery-list.ts';
 import { DeliveryRows, rowBytes } from './delivery-rows.ts';
+import { placeOf } from './stored-delivery.ts';
 
 type Row = [number: number, at: number, place: number, size: number];
 
@@ -63,6 +64,20 @@ suite('DeliveryList', () => {
     deepEqual(lists.map(rowsOf), [0, 1, 2, 3].map(expected));
     for (const list of lists) list.clear();
     deepEqual([rows.length, rows.spareBytes], [0, 0]);
+  });
+
+  test('removes the rows that return to their groups, with their bytes', () => {
+    const list = new DeliveryList();
+    const [own, shared] = [placeOf(0, 1, false), placeOf(0, 1, true)];
+    for (const [i, place] of [shared, own, shared, shared].entries())
+      list.push(i + 1, 10 * (i + 1), place, 2 ** i);
+    const released: number[] = [];
+    const numbers = () => rowsOf(list).map(([number]) => number);
+    list.removeReturned(3, at => released.push(at));
+    deepEqual([numbers(), list.bytes, released], [[2, 4], 10, [10, 30]]);
+    list.removeReturned(4, at => released.push(at));
+    list.push(5, 50, own, 16);
+    deepEqual([numbers(), list.bytes, released], [[2, 5], 18, [10, 30, 40]]);
   });
 
   test('sorts what was added out of order', () => {

@@ -259,6 +259,23 @@ test('a message stays stored while the home of a stored member may be out of rea
   deepEqual(await shop.work(await shop.connect('away', 'b')), numbers(6));
 });
 
+test('a waiting message that no known member can take stays while another home is out of reach', async () => {
+  const shop = await Workshop.open();
+  const { world } = shop;
+  (await shop.worker('away', 'a')).stream.destroy();
+  await shop.send(3, { properties: { contentType: 'x'.repeat(100) } });
+  (await shop.worker('other', 'b')).stream.destroy();
+  await world.clock.advance(100);
+  shop.sync();
+  world.crash('a');
+  world.crash('b');
+  await world.start('a');
+  await world.clock.advance(10_000);
+  await shop.hold(await shop.connect('away', 'a', { maximumPacketSize: 100 }));
+  await world.heal();
+  deepEqual(await shop.work(await shop.connect('other', 'b')), numbers(3));
+});
+
 test('a backlog outlives its last local member while another home is out of reach', async () => {
   const shop = await withBacklog();
   const { world } = shop;

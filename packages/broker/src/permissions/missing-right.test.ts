@@ -319,3 +319,14 @@ test('the backlog ends with the last suspended member, on every home', async () 
   }
   equal(dropped(), 10);
 });
+
+test('a suspended worker that unsubscribes has no claim to the backlog', async () => {
+  const { shop, set } = await open();
+  (await shop.worker('other', 'a')).stream.destroy();
+  const worker = await shop.worker('wrong', 'a');
+  await set({ maySubscribe: false, only: 'wrong' });
+  await shop.send(5);
+  await shop.leave(worker);
+  shop.world.brokers.get('a')!.endSession(shop.world.keyOn('a', 'other'));
+  deepEqual(await shop.work(worker), []);
+});
