@@ -125,6 +125,11 @@ export class Acceptor {
     this.#mustBeDurable = false;
   }
 
+  /** Even with autosave, the current message takes effect only when all entries so far are durable. */
+  requireSync(): void {
+    this.#mustBeDurable = true;
+  }
+
   /**
    * Adds a receiver of `message`. Outside `begin` and `commit`, it writes an entry for this
    * receiver alone.

@@ -35,6 +35,19 @@ test('a due message waits out a full disk, comes once, and stays private until t
   deepEqual(broker.metrics.retainedMessages, 0);
 });
 
+test('with autosave, a due message stays in the table until its publication is durable', async t => {
+  const { clock, engine, connected } = await durableWorld({ topics: { delayMaxSeconds: 9 } }, true);
+  await published(await connected(), '$delayed/1/a', 'due');
+  Object.assign(engine.accepts, { autosaves: true });
+  engine.isAutomatic = false;
+  const put = t.mock.method(engine.retained, 'put');
+  await clock.advance(3000);
+  deepEqual(put.mock.callCount(), 0);
+  engine.sync();
+  await clock.advance(10);
+  deepEqual(put.mock.calls[0].arguments[1], null);
+});
+
 test('a delay above the limit, or without a topic, is refused', () => {
   for (const rest of ['10/a', '9', 'x/a'])
     throws(() => splitDelay(`$delayed/${rest}`, 9), /at most 9 seconds/);

@@ -69,6 +69,9 @@ export function distribute(
   const isGivenUp = isOwn && shortage !== null && giveUpRetaining(context, message);
   const isRetained = isOwn && !isGivenUp;
   durability?.acceptor.begin(message);
+  // The table must not forget a delayed message before the entry that publishes it is durable.
+  if (route.isReserved && message.payloadSize === 0 && router.isPrivate(route.topic))
+    durability?.acceptor.requireSync();
   let isWanted = router.deliver(message, route);
   if (homes?.forward(message, route, shortage !== null)) isWanted = true;
   context.queueGate.reset();
