@@ -43,18 +43,13 @@ export function knobs({ random, world }: Plant): Feature {
 
 /** Only the house is acknowledged from memory. The other models rely on the full promise. */
 export function autosave({ random, world }: Plant): Feature {
-  world.model.ledger.autosaves = true;
+  const autosaveSeconds = random.pick([1, 5]);
+  world.model.ledger.autosaveMs = 1000 * autosaveSeconds;
   const storage = {
-    autosaveSeconds: random.pick([1, 5]),
-    ackRules: [
-      '#',
-      '$plant/#',
-
-      '$work/#',
-      '$app/#',
-      '$late',
-      '$field/#',
-    ].map(filter => ({ filter, ack: 'disk' }) as const),
+    autosaveSeconds,
+    ackRules: ['#', '$plant/#', '$work/#', '$app/#', '$late', '$field/#'].map(
+      filter => ({ filter, ack: 'disk' }) as const,
+    ),
   };
   return { settings: () => ({ storage }) };
 }

@@ -15,8 +15,8 @@ export class Ledger {
   reassignments: number;
   /** How often the data was imported. An import repeats an unfinished feed of retained messages. */
   imports = 0;
-  /** The broker sends QoS 1 messages before they are stored, so a crash may free their identifiers. */
-  autosaves = false;
+  /** The time between autosaves; 0 without them. Wills and QoS 1 messages may wait this long for the disk. */
+  autosaveMs = 0;
   /** Whether a balanced group may have lost its last member since an event. Its former members then get what is left. */
   mayBeDeserted: (filter: string, since: number) => boolean = () => false;
   readonly retained: RetainedBook;

@@ -165,7 +165,8 @@ export class Model implements ConnectionModelEvents {
       const { session, connection } = client;
       client.connection = null;
       if (!this.#isSettled(client.endedMs)) client.isVague = true;
-      for (const will of client.wills) will.crash(this.#isSettled(will.changedMs));
+      for (const will of client.wills)
+        will.crash(this.#isSettled(will.changedMs + ledger.autosaveMs));
       if (session === null || session.endedAt !== never) continue;
       if (!session.isDurable) {
         session.endedAt = ledger.now;

@@ -125,7 +125,7 @@ export class OutboundCheck {
     const isSame = before.message === message && before.qos === packet.qos;
     const hasCrashed = before.crashes !== this.#ledger.crashes;
     if (this.#session.isVague) return isSame;
-    const mayBeUnsaved = hasCrashed && before.qos === 1 && this.#ledger.autosaves;
+    const mayBeUnsaved = hasCrashed && before.qos === 1 && this.#ledger.autosaveMs > 0;
     if (!before.isOver && !isSame && !before.isReceived && !mayBeUnsaved) {
       this.#fail(packet, `${before.message?.name} is in flight with that packet identifier`);
     }
