@@ -1,7 +1,7 @@
 /** The records of the groups' stored queues. Each is stored as a session that no client can name. */
 import { type DurableSession, durableOf } from '../durable/durable-session.ts';
+import { createInternalRecord } from '../durable/internal-records.ts';
 import { groupOwner, groupsFormat } from '../format/session-record.ts';
-import { neverExpires, type Session } from '../session/session.ts';
 import type { GroupContext } from './group-context.ts';
 
 /** Takes the recovered records out of the session table. @returns them by the group's filter */
@@ -21,23 +21,10 @@ export async function createRecord(
   context: GroupContext,
   filter: string,
 ): Promise<DurableSession | null> {
-  const { sessions, durability } = context;
   try {
-    await durability!.engine.useFormat?.(groupsFormat);
+    await context.durability!.engine.useFormat?.(groupsFormat);
   } catch {
     return null;
   }
-  const session = sessions.create(`\0${filter}`, neverExpires);
-  sessions.give(session, groupOwner);
-  sessions.reserve(session);
-  durability!.begin(session);
-  await durability!.save(session);
-  if (durableOf(session)!.isRecorded) return durableOf(session);
-  removeRecord(context, session);
-  return null;
-}
-
-export function removeRecord({ sessions, durability }: GroupContext, session: Session): void {
-  durability!.end(session, false);
-  sessions.reserved.delete(session.clientId);
+  return await createInternalRecord(context, groupOwner, `\0${filter}`);
 }

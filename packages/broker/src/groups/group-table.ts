@@ -1,11 +1,12 @@
 /** The backlogs of this home's balanced groups, with the rules for their creation and their end. */
+import { removeInternalRecord } from '../durable/internal-records.ts';
 import type { Message } from '../message/message.ts';
 import { formerFilterOf, subscribedFilterOf } from '../routing/former-filter.ts';
 import type { Subscription, SubscriptionOptions } from '../routing/subscription.ts';
 import { Session } from '../session/session.ts';
 import { GroupBacklog } from './group-backlog.ts';
 import type { GroupContext } from './group-context.ts';
-import { createRecord, removeRecord, restoreRecords } from './group-records.ts';
+import { createRecord, restoreRecords } from './group-records.ts';
 import { JobReturns } from './job-returns.ts';
 import { hasSuspended, updateMark } from './suspension-marks.ts';
 
@@ -188,7 +189,7 @@ export class GroupTable {
     if (this.#unusedSeconds.count(backlog, isUnused) < waitSeconds) return;
     this.#backlogs.delete(backlog.filter);
     this.#connect(backlog.filter, null);
-    if (stored !== undefined) removeRecord(this.#context, stored);
+    if (stored !== undefined) removeInternalRecord(this.#context, stored);
   }
 
   #addFormer(

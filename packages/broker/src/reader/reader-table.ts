@@ -9,6 +9,7 @@ import { Serializer } from '@godwit/runtime';
 import { EngineError, type Stream } from '@godwit/storage';
 import type { Durability } from '../durable/durability.ts';
 import { durableOf } from '../durable/durable-session.ts';
+import { createInternalRecord, removeInternalRecord } from '../durable/internal-records.ts';
 import { storedMessageBytes } from '../durable/queue-quotas.ts';
 import {
   backlogName,
@@ -21,7 +22,7 @@ import type { MemoryBudget } from '../load/memory-budget.ts';
 import type { QueueGate } from '../routing/queue-gate.ts';
 import type { Router } from '../routing/router.ts';
 import { Subscription } from '../routing/subscription.ts';
-import { neverExpires, type Session } from '../session/session.ts';
+import type { Session } from '../session/session.ts';
 import type { SessionTable } from '../session/session-table.ts';
 import type { SteadyClock } from '../time/steady-clock.ts';
 import { ChunkCache } from './chunk-cache.ts';
@@ -151,7 +152,7 @@ export class ReaderTable implements Readers {
       if (row === undefined) return false;
       this.#subscribe(row, []);
       await row.reader.discard();
-      this.#end(row.session);
+      removeInternalRecord(this.#context, row.session);
       this.#rows.delete(key);
       Object.assign(this.#share, shareAmong(this.#rows.size, this.#context.memory));
       return true;
@@ -187,13 +188,8 @@ export class ReaderTable implements Readers {
     for (let suffix = 2; sessions.get(clientId) !== undefined; suffix += 1) {
       clientId = `${base}/${suffix}`;
     }
-    const session = sessions.create(clientId, neverExpires);
-    sessions.give(session, readerOwner);
-    sessions.reserve(session);
-    durability.begin(session);
-    await durability.save(session);
-    if (durableOf(session)!.isRecorded) return this.#add(key, session, stream);
-    this.#end(session);
+    const record = await createInternalRecord(this.#context, readerOwner, clientId);
+    if (record !== null) return this.#add(key, record.session, stream);
     throw new EngineError('full', `the reader ${name} could not be stored`);
   }
 
@@ -214,11 +210,6 @@ export class ReaderTable implements Readers {
     this.#rows.set(key, row);
     Object.assign(this.#share, shareAmong(this.#rows.size, this.#context.memory));
     return row;
-  }
-
-  #end(session: Session): void {
-    this.#context.durability!.end(session, false);
-    this.#context.sessions.reserved.delete(session.clientId);
   }
 
   #subscribe(row: Row, filters: readonly string[], part?: ReaderOptions['part']): void {

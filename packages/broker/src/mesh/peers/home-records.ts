@@ -4,8 +4,9 @@
  */
 import { EngineError } from '@godwit/storage';
 import { type DurableSession, durableOf } from '../../durable/durable-session.ts';
+import { createInternalRecord, removeInternalRecord } from '../../durable/internal-records.ts';
 import { homeOwner, homesFormat } from '../../format/session-record.ts';
-import { neverExpires, type Session } from '../../session/session.ts';
+import type { Session } from '../../session/session.ts';
 import type { MeshContext } from './mesh-context.ts';
 
 export class HomeRecords {
@@ -32,29 +33,23 @@ export class HomeRecords {
 
   /** Finds or durably creates a record; null without an engine. Rejects with `EngineError`. */
   async open(name: string): Promise<DurableSession | null> {
-    const { sessions, durability } = this.#context;
+    const { durability } = this.#context;
     if (durability === null) return null;
     const found = this.#sessions.get(name);
     if (found !== undefined) return durableOf(found);
     await durability.engine.useFormat?.(homesFormat);
-    const session = sessions.create(`\0${name}`, neverExpires);
-    sessions.give(session, homeOwner);
-    sessions.reserve(session);
-    durability.begin(session);
-    this.#sessions.set(name, session);
-    await durability.save(session);
-    if (durableOf(session)!.isRecorded) return durableOf(session);
-    this.remove(name);
+    const keep = (session: Session): void => void this.#sessions.set(name, session);
+    const created = await createInternalRecord(this.#context, homeOwner, `\0${name}`, keep);
+    if (created !== null) return created;
+    this.#sessions.delete(name);
     throw new EngineError('full', 'there is no space for a record of the mesh');
   }
 
   remove(name: string): void {
-    const { sessions, durability } = this.#context;
     const session = this.#sessions.get(name);
     if (session === undefined) return;
     this.#sessions.delete(name);
-    durability!.disown(session);
-    durability!.end(session, false);
-    sessions.reserved.delete(session.clientId);
+    this.#context.durability!.disown(session);
+    removeInternalRecord(this.#context, session);
   }
 }
