@@ -3,15 +3,14 @@
  * session's mark in the accept log carries that state over a restart.
  */
 import type { QoS } from '@godwit/protocol';
-import { packetIdMax } from '../format/entry-format.ts';
-import { isOver, lastHop, type ProgressMark, writeProgress } from '../format/progress-mark.ts';
+import { isOver, type ProgressMark, writeProgress } from '../format/progress-mark.ts';
 import { groupOwner, homeOwner, readerOwner } from '../format/session-record.ts';
-import { lastSiteId } from '../format/site-id.ts';
 import type { Message } from '../message/message.ts';
 import { StoredDelivery } from '../session/delivery.ts';
 import type { Session } from '../session/session.ts';
 import type { SessionStore } from '../session/session-store.ts';
 import { GroupStore } from './group-store.ts';
+import { type FoundInbound, InboundIds } from './inbound-ids.ts';
 import type { SessionReader } from './session-reader.ts';
 import { settleMarks } from './settle-marks.ts';
 import { placeOf } from './stored-delivery.ts';
@@ -34,18 +33,7 @@ export interface DurableParts extends QueueParts {
   readonly collector: Collector;
 }
 
-/** The state of a session's inbound QoS 2 messages, or of those from another home or a site. */
-class Inbound {
-  /** Packet identifiers of the client's own messages that are in the log and wait for PUBREL. */
-  readonly ids = new Set<number>();
-  /** Log position of the newest message that is durable. */
-  at = 0;
-  /** Log position of the newest message, which need not be durable yet. */
-  offeredAt = 0;
-  /** Releases of packet identifiers that are not durable yet. */
-  releasing = 0;
-  hopUpTo = 0;
-}
+const noInbound = { inboundAt: 0, inbound: [], hopUpTo: 0 } as const;
 
 /** The durable side of a session; null if the session is only in memory. */
 export function durableOf({ durable }: Session): DurableSession | null {
@@ -71,7 +59,7 @@ export class DurableSession implements SessionStore, QueueLedger {
   readonly session: Session;
   readonly #parts: DurableParts;
   /** Null until the first inbound message that must not be repeated. Most sessions have none. */
-  #inboundState: Inbound | null;
+  #inboundState: InboundIds | null;
   /** Number of pending {@link settle} calls. */
   #unsettled: number;
 
@@ -87,8 +75,8 @@ export class DurableSession implements SessionStore, QueueLedger {
     this.#unsettled = 0;
   }
 
-  get #inbound(): Inbound {
-    this.#inboundState ??= new Inbound();
+  get #inbound(): InboundIds {
+    this.#inboundState ??= new InboundIds(this, this.#parts.log);
     return this.#inboundState;
   }
 
@@ -168,85 +156,43 @@ export class DurableSession implements SessionStore, QueueLedger {
 
   /** Notes that a QoS 2 message from this client is on its way to the disk. */
   inboundOffered(at: number): void {
-    this.#inbound.offeredAt = at;
+    this.#inbound.offered(at);
   }
 
   /** Notes that a QoS 2 message from this client is durable. */
   inboundAccepted(packetId: number, at: number): void {
     // If PUBREC did not wait for the disk, the client may already have sent PUBREL.
-    if (this.session.inbound.isKnown(packetId)) this.#inbound.ids.add(packetId);
-    this.#inbound.at = at;
-    this.#parts.log.touch(this.number);
+    this.#inbound.accepted(packetId, at, this.session.inbound.isKnown(packetId));
   }
 
   /** Notes that a message from another home or a group is durable, in the entry at `at` if that is not 0. */
   hopAccepted(hop: number, at: number): void {
-    if (this.isGroup) {
-      this.groupStore.done(hop);
-      return;
-    }
-    this.#inbound.hopUpTo = hop;
-    if (at !== 0) this.#inbound.at = at;
-    this.#parts.log.touch(this.number);
+    if (this.isGroup) this.groupStore.done(hop);
+    else this.#inbound.hopAccepted(hop, at);
   }
 
   releaseInbound(packetId: number, then: () => void): void {
-    if (this.#inbound.ids.delete(packetId)) this.#storeRelease(then);
-    // Recovery takes identifiers from all entries after the mark, so the mark must follow the entry.
-    else if (this.#inbound.offeredAt > this.#inbound.at)
-      this.#afterOffered(() => this.#storeRelease(then));
-    // This may be a repeated PUBREL whose first copy still waits for the disk.
-    else if (this.#inbound.releasing > 0) this.#storeRelease(then);
-    else then();
+    this.#inbound.release(packetId, then);
   }
 
   /** Whether a crash could bring back any inbound packet identifier. */
   get hasInbound(): boolean {
-    if (this.#inboundState === null) return false;
-    return (
-      this.#inbound.ids.size > 0 ||
-      this.#inbound.offeredAt > this.#inbound.at ||
-      this.#inbound.releasing > 0
-    );
+    return this.#inboundState?.isInUse === true;
   }
 
   /** Removes all inbound packet identifiers from the disk, then calls `then`. */
   releaseAllInbound(then: () => void): void {
-    this.#afterOffered(() => {
-      this.#inbound.ids.clear();
-      this.#storeRelease(then);
-    });
-  }
-
-  #afterOffered(then: () => void): void {
-    this.#inbound.releasing += 1;
-    this.#parts.log.settle(() => {
-      this.#inbound.releasing -= 1;
-      then();
-    });
-  }
-
-  #storeRelease(then: () => void): void {
-    if (!this.isOver) this.#parts.log.touch(this.number);
-    this.#afterOffered(then);
+    this.#inbound.releaseAll(then);
   }
 
   /** Writes the session's mark. @returns its length */
   writeMark(into: Uint8Array): number {
-    const inbound = {
-      inboundAt: this.#inboundState?.at ?? 0,
-      inbound: [...(this.#inboundState?.ids ?? [])],
-      hopUpTo: this.hopUpTo,
-    };
+    const inbound = this.#inboundState?.progress ?? noInbound;
     return writeProgress(into, { ...inbound, ...this.consumer.progress() });
   }
 
   /** Sorts the queue's deliveries into done, in flight and waiting, and continues their numbering. */
-  restore(
-    mark: ProgressMark,
-    lastNumber: number,
-    inbound: readonly (readonly [number, number])[],
-  ): void {
+  restore(mark: ProgressMark, lastNumber: number, inbound: FoundInbound): void {
     if (this.isGroup) {
       this.groupStore.restore(mark, lastNumber, new Set(inbound.map(([number]) => number)));
       return;
@@ -264,23 +210,8 @@ export class DurableSession implements SessionStore, QueueLedger {
     this.queue.restore(flight, mark, lastNumber);
     if (this.session.owner === readerOwner) this.restoredMark = mark;
     if (mark.inboundAt === 0 && !mark.hopUpTo && mark.inbound.length + inbound.length === 0) return;
-    if (this.isHome) [this.#inbound.hopUpTo, this.#inbound.at] = lastHop(mark, inbound);
-    else this.#restoreInbound(mark, inbound);
-    // Entries after the mark may soon be removed, so the mark must take over what they say.
-    if (this.#inbound.at > mark.inboundAt) this.#parts.log.touch(this.number);
-  }
-
-  /** Restores the inbound QoS 2 state from the mark and from newer log entries. */
-  #restoreInbound(mark: ProgressMark, found: readonly (readonly [number, number])[]): void {
-    this.#inbound.at = mark.inboundAt;
-    this.#inbound.hopUpTo = lastSiteId(mark, found);
-    for (const packetId of mark.inbound) this.#inbound.ids.add(packetId);
-    for (const [packetId, at] of found) {
-      if (at <= mark.inboundAt) continue;
-      if (packetId <= packetIdMax) this.#inbound.ids.add(packetId);
-      this.#inbound.at = Math.max(this.#inbound.at, at);
-    }
-    for (const packetId of this.#inbound.ids) this.session.inbound.restore(packetId);
+    for (const packetId of this.#inbound.restore(mark, inbound, this.isHome))
+      this.session.inbound.restore(packetId);
   }
 
   /**
@@ -290,6 +221,6 @@ export class DurableSession implements SessionStore, QueueLedger {
   clear(onShared: (at: number, offset: number) => void): void {
     this.isOver = true;
     this.queue.clear(onShared);
-    this.#inboundState?.ids.clear();
+    this.#inboundState?.clear();
   }
 }
