@@ -1,7 +1,17 @@
 /**
  * Writes messages to the accept log. It collects a message's durable receivers and writes one entry
  * for all of them. Once the entry is durable, it hands the message to the receivers and
- * acknowledges the publisher. If the log autosaves, receivers get most messages before that.
+ * acknowledges the publisher.
+ *
+ *     collecting (`begin`, `add`) → offered (`commit`) → durable → dispatched → answered
+ *
+ * - Entries are dispatched and publishers are answered in the order of the log.
+ * - An entry has one holder for each target, one if it is retained, and one if it publishes a will.
+ * - A refused entry takes no delivery number.
+ * - With autosave, an entry is dispatched before it is durable, unless a crash could then reuse an
+ *   identifier or a number, or lose what an earlier entry has promised.
+ *
+ * See docs/internals/stored-messages.md and docs/adr/0006-accept-log-is-the-queue.md.
  */
 
 import assert from 'node:assert/strict';
@@ -156,34 +166,62 @@ export class Acceptor {
     const number = durable.queue.nextNumber;
     durable.queue.nextNumber += 1;
     this.#targets.add({ session: durable.number, number, qos, retain, identifiers, share });
-    return !isAlone || this.commit(message, false, null, 0, 0) === Accepted.offered;
+    return !isAlone || this.commit(message) === Accepted.offered;
   }
 
   /**
-   * Writes one entry for all receivers that were added since {@link begin}.
-   *
+   * Writes one entry for all receivers that were added since {@link begin}. It names no origin.
    * @param retained the message becomes its topic's retained message
-   * @param publisher the durable session that published it with QoS 2, another home, a group, or null
-   * @param packetId the publisher's packet identifier, a home's or group's number, or a site's id
-   * @param willId the stored will that the entry publishes; 0 for none
    */
-  commit(
+  commit(message: Message, retained = false): Accepted {
+    return this.#commit(message, retained, null, 0, 0);
+  }
+
+  /**
+   * Like {@link commit}, for a new message or a will.
+   * @param publisher the durable session that has published it with QoS 2 or as a site; or null
+   * @param id the publisher's packet identifier, or the site's id for the message
+   */
+  commitPublish(
     message: Message,
     retained: boolean,
     publisher: DurableSession | null,
-    packetId: number,
-    willId: number = message.willId,
+    id: number,
+  ): Accepted {
+    return this.#commit(message, retained, publisher, id, message.willId);
+  }
+
+  /**
+   * Like {@link commit}, for a message that another home or a group hands over.
+   * @param from the record of that home or group; null if it keeps no copy
+   * @param number the message's number there, so that a crash cannot hand it over twice
+   */
+  commitHandOver(
+    message: Message,
+    from: DurableSession | null,
+    number: number,
+    retained = false,
+  ): Accepted {
+    return this.#commit(message, retained, from, number, 0);
+  }
+
+  #commit(
+    message: Message,
+    retained: boolean,
+    origin: DurableSession | null,
+    originId: number,
+    willId: number,
   ): Accepted {
     this.#message = null;
     const count = this.#count;
     if (count === 0 && !retained) return Accepted.notNeeded;
     const targets = this.#targets;
     const receivers = this.#receivers;
-    const inbound = publisher === null ? 0 : publisher.number;
+    const inbound = origin === null ? 0 : origin.number;
     const writer = this.#writer;
     const timeMs = this.#needsTime ? this.arrivalMs || this.#context.clock.calendarMs() : 0;
-    const hop = publisher?.isHome || publisher?.isGroup || packetId > packetIdMax ? packetId : 0;
-    const id = hop === 0 ? packetId : 0;
+    const hop = origin?.isHome || origin?.isGroup || originId > packetIdMax ? originId : 0;
+    const id = hop === 0 ? originId : 0;
     if (retained && !this.#isLate)
       message.retainedAtSeconds = Math.floor(this.#context.clock.calendarMs() / 1000);
     const size = writer.write(message, targets, count, retained, inbound, id, willId, timeMs, hop);
@@ -191,7 +229,7 @@ export class Acceptor {
     const holders = count + (retained ? 1 : 0) + (willId === 0 ? 0 : 1);
     // If `acknowledge` follows, it ends the delay.
     const isAwaited = this.#isAwaited || (this.canPace && message.qos > 0);
-    const isPlain = publisher === null && willId === 0;
+    const isPlain = origin === null && willId === 0;
     const autosaves = this.#log.autosaves === true;
     const canWait = isPlain && !(autosaves ? this.#mustBeDurable : isAwaited);
     // Without autosave, a killed process must lose no retained message.
@@ -204,7 +242,7 @@ export class Acceptor {
     } else {
       this.lastAt = at;
       this.#context.memory.unwritten.bytes += size;
-      publisher?.inboundOffered(at);
+      origin?.inboundOffered(at);
       for (let i = 0; i < count; i += 1)
         receivers[i].consumer.offered(writer.messageSize, timeMs, canWait);
       this.#pending.push(at, null, isEarly ? early : 0, 0, 0);
@@ -223,7 +261,7 @@ export class Acceptor {
   /** Like {@link commit} for a value that has been served from memory while the log was full. */
   commitLate(message: Message, retained: boolean): Accepted {
     this.#isLate = true;
-    const accepted = this.commit(message, retained, null, 0, 0);
+    const accepted = this.commit(message, retained);
     this.#isLate = false;
     return accepted;
   }
@@ -234,15 +272,15 @@ export class Acceptor {
   }
 
   /**
-   * Prepares a retry of the {@link commit} that was just refused. Pass the same arguments.
+   * Prepares a retry of the commit that was just refused, with the same message and origin.
    * @returns a function that retries for the same sessions, and returns false if the log is still
    *   full
    */
   refused(
     message: Message,
     retained: boolean,
-    publisher: DurableSession | null,
-    packetId: number,
+    origin: DurableSession | null,
+    originId: number,
   ): () => boolean {
     const kept = message.kept();
     const receivers = this.#receivers.slice(0, this.#count);
@@ -266,7 +304,7 @@ export class Acceptor {
       }
       // If the calendar was set forward during the wait, that must not make the message older.
       this.arrivalMs = arrivalMs && arrivalMs + Math.max(0, leadMs - clock.leadMs());
-      const accepted = this.commit(kept, retained, publisher, packetId);
+      const accepted = this.#commit(kept, retained, origin, originId, kept.willId);
       this.arrivalMs = 0;
       return accepted !== Accepted.refused;
     };

@@ -2,6 +2,15 @@
  * Restores sessions, subscriptions, retained messages, wills and queues from the engine. It runs
  * once, before any client connects. Ahead of a planned move, the large tables are loaded early and
  * then follow the changes that the previous home still makes.
+ *
+ *     sessions → subscriptions → entries → marks → retained messages (`run`) → wills → `resume`
+ *
+ * - The entries say what a session was given, and its mark says how far it had got. A delivery that
+ *   the mark does not call done comes again.
+ * - The targets, marks and subscriptions of a session without a record are dropped.
+ * - A new session's number is above every number in the data, so it inherits nothing.
+ *
+ * See docs/internals/stored-messages.md and docs/adr/0006-accept-log-is-the-queue.md.
  */
 
 import { topicMatchesFilter } from '@godwit/protocol';

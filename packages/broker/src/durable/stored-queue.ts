@@ -1,6 +1,14 @@
 /**
  * The QoS 1 and 2 queue of a durable session. The messages are in the accept log, and the queue
  * holds their positions. It sends them in order within the session's window and tracks progress.
+ *
+ *     offered → waiting (`arrived`) → in flight → with QoS 2: received (PUBREC) → done
+ *
+ * - Each delivery has a number, and its packet identifier follows from that, also after a crash.
+ * - A delivery holds its entry until PUBACK or PUBREC, and releases it exactly once.
+ * - Every change of `progress` touches the session's mark. A lost mark repeats, and never loses.
+ *
+ * See docs/internals/stored-messages.md and docs/adr/0006-accept-log-is-the-queue.md.
  */
 import { PacketType, type QoS, ReasonCode } from '@godwit/protocol';
 import { OutboundState } from '@godwit/protocol/internal';

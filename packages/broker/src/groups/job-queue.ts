@@ -274,7 +274,7 @@ function handOver(
   durability?.acceptor.begin(message);
   const isTaken = take();
   homes?.forwardJob(message);
-  const accepted = durability?.acceptor.commit(message, false, from, number, 0);
+  const accepted = durability?.acceptor.commitHandOver(message, from, number);
   return isTaken ? (accepted ?? Accepted.notNeeded) : Accepted.refused;
 }
 

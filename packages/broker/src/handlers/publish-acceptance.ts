@@ -81,7 +81,7 @@ export class PublishAcceptance {
       // Before 5.0 a PUBLISH cannot be refused, so the publisher has to wait.
       if (!connection.isMqtt5) {
         // If the client reconnects meanwhile, its resend must not pass for a duplicate.
-        if (message.qos === 2) connection.session!.inbound.release(packetId);
+        allowResend(connection, message, packetId);
         return this.#wait(durability.room(connection), connection, message.kept(), route, packetId);
       }
       metrics.messagesDroppedStorageFull += 1;
@@ -99,7 +99,7 @@ export class PublishAcceptance {
     }
     if (verdict === 'refuse' || (!lacksMemory && queueGate.rejects(message, route))) {
       if (!connection.isMqtt5 && message.qos > 0) {
-        if (message.qos === 2) connection.session!.inbound.release(packetId);
+        allowResend(connection, message, packetId);
         return this.#wait(queueGate.pause(), connection, message.kept(), route, packetId);
       }
       metrics.messagesDroppedQueueFull += 1;
@@ -183,7 +183,7 @@ export class PublishAcceptance {
     const isUntold = reasonCode >= 0x80 && message.qos > 0 && !connection.isMqtt5;
     if (isUntold && this.#context.queueFullPolicy === 'reject') {
       // A retained message above its quota. Before 5.0, any acknowledgement means success.
-      if (message.qos === 2) connection.session!.inbound.release(packetId);
+      allowResend(connection, message, packetId);
       connection.disconnect(reasonCode);
       return undefined;
     }

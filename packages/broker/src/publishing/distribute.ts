@@ -79,7 +79,7 @@ export function distribute(
   const accepted =
     durability === null
       ? Accepted.notNeeded
-      : durability.acceptor.commit(
+      : durability.acceptor.commitPublish(
           message,
           isRetained && !isStatistic(message, route),
           publisher,

@@ -46,7 +46,7 @@ export function giveUpRetaining(
   if (olderSize !== undefined) {
     const removal = encodeMessage({ topic, payload: new Uint8Array(0), qos: 0, retain: true }, '');
     durability?.acceptor.begin(removal);
-    if (durability?.acceptor.commit(removal, true, null, 0) === Accepted.refused) return false;
+    if (durability?.acceptor.commit(removal, true) === Accepted.refused) return false;
     retained.put(removal);
     retained.accounts.noteEviction(topic, olderSize);
   }

@@ -104,7 +104,7 @@ export class ShareImport {
       if (retain) this.#sessions.get(session)!.add(message.topic);
       entry.nextTarget();
     }
-    requireRoom(acceptor.commit(message, false, null, 0, 0) === Accepted.offered);
+    requireRoom(acceptor.commit(message) === Accepted.offered);
   }
 
   async #addState(moved: MovedSession, will: Uint8Array): Promise<void> {

@@ -209,6 +209,6 @@ export class RetainedRepeats {
       if (sentQos === 0 || (sentQos === 1 && receiver.hasRoomFor(size)))
         receiver.offer(value, terms);
     }
-    durability?.acceptor.commit(value, false, null, 0, 0);
+    durability?.acceptor.commit(value);
   }
 }

@@ -123,7 +123,7 @@ export class Forwarder {
       const message = found.copy();
       durability?.acceptor.begin(message);
       peer.enqueue(message, { keep: message.account }, true);
-      durability?.acceptor.commit(message, false, null, 0, 0);
+      durability?.acceptor.commit(message);
     }
   }
 
@@ -147,7 +147,7 @@ export class Forwarder {
     durability?.acceptor.begin(message);
     if (this.place(message, filter, from, 0)) metrics.messagesReassigned += 1;
     this.dispatchJob(message);
-    if (durability?.acceptor.commit(message, false, null, 0, 0) !== Accepted.refused) return;
+    if (durability?.acceptor.commit(message) !== Accepted.refused) return;
     if (queued.hasRoomFor(message.size)) {
       // The message waits for the disk within the memory limits of queues.
       const kept = message.kept();

@@ -245,7 +245,7 @@ export class PeerDelivery {
     if (isKept) this.#keep(message);
     const sender = lane === Lane.stored ? from.durable : null;
     const hop = sender === null ? 0 : number;
-    const accepted = durability?.acceptor.commit(message, isKept, sender, hop);
+    const accepted = durability?.acceptor.commitHandOver(message, sender, hop, isKept);
     if (envelope.will) noteWill(message, route);
     const isRefused = accepted === Accepted.refused;
     if (isKept && !isRefused) durability?.unstored.delete(route.topic);
