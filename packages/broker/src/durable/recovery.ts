@@ -227,7 +227,11 @@ export class Recovery {
     for (const [{ session, isOver }, { feeds }] of this.#details) {
       if (isOver) continue;
       for (const { subscription, queuedTopics } of feeds) {
-        session.feed(subscription, retainedWalk(session, subscription.filter), queuedTopics);
+        session.sendRetained(
+          subscription,
+          retainedWalk(session, subscription.filter),
+          queuedTopics,
+        );
       }
     }
   }

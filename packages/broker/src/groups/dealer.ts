@@ -280,9 +280,9 @@ export class Dealer {
 }
 
 /** Lets a worker's other groups go first at its next acknowledgement. */
-function serveLast({ window }: Session): void {
-  if (window === null || window.backlogs.size < 2) return;
-  const [first] = window.backlogs;
-  window.backlogs.delete(first);
-  window.backlogs.add(first);
+function serveLast({ worker }: Session): void {
+  if (worker === null || worker.backlogs.size < 2) return;
+  const [first] = worker.backlogs;
+  worker.backlogs.delete(first);
+  worker.backlogs.add(first);
 }

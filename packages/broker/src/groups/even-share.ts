@@ -32,9 +32,9 @@ export class EvenShare {
 
   /** Whether a member may hold one more job. */
   allows({ receiver }: Member): boolean {
-    const { load, window } = receiver as Session;
+    const { load, worker } = receiver as Session;
     // Jobs that are done within a second hold up nobody, and another home would store them again.
-    if (load === 0 || load < this.#known || load < (window?.perSecond ?? 0)) return true;
+    if (load === 0 || load < this.#known || load < (worker?.perSecond ?? 0)) return true;
     if (!this.#isExact) this.#count();
     return load < this.#known;
   }

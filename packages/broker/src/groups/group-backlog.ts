@@ -133,8 +133,11 @@ export class GroupBacklog implements Backlog {
 
   addWorker(session: Session): void {
     const { clock, workerSilenceSeconds: seconds } = this.#context;
-    session.window ??= new WorkerWindow(seconds > 0 ? new SlowStart(clock, seconds) : null);
-    session.window.backlogs.add(this);
+    session.worker ??= new WorkerWindow(
+      session,
+      seconds > 0 ? new SlowStart(clock, seconds) : null,
+    );
+    session.worker.backlogs.add(this);
   }
 
   offer(message: Message): boolean {
@@ -308,7 +311,7 @@ export class GroupBacklog implements Backlog {
     this.#roster = roster;
     this.#isRosterStale = false;
     for (const dealer of this.#dealers) dealer.followRoster(roster, before);
-    for (const { window } of before?.sessions ?? []) window?.backlogs.delete(this);
+    for (const { worker } of before?.sessions ?? []) worker?.backlogs.delete(this);
     if (this.#isBalanced) for (const session of roster.sessions) this.addWorker(session);
     this.#followLimits();
   }

@@ -102,7 +102,7 @@ export class GroupTable {
       void this.#open(backlog);
       this.#review(backlog);
     }
-    for (const { window, isConnected, load } of workers) window?.sample(isConnected, load);
+    for (const { worker, isConnected, load } of workers) worker?.sample(isConnected, load);
     this.#returns.tick(returning);
   }
 

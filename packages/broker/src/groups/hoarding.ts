@@ -1,6 +1,5 @@
 /** Finds a worker that holds many jobs while another has none. Only a window of its own cures that. */
 import type { Session } from '../session/session.ts';
-import { hasOwnWindow } from '../session/worker-window.ts';
 import type { Roster } from './roster.ts';
 
 /** A worker may hold this many jobs without a problem. It is Mosquitto's default window. */
@@ -13,9 +12,9 @@ export function hoarderOf({ local, remote }: Roster): Session | undefined {
   let most: Session | undefined;
   for (const { receiver } of local) {
     const session = receiver as Session;
-    const { inflightMessages, isConnected, window } = session;
-    if (!isConnected || hasOwnWindow(session)) continue;
-    const heldMax = Math.max(harmlessJobsMax, window?.perSecond ?? 0, most?.inflightMessages ?? 0);
+    const { inflightMessages, isConnected, worker } = session;
+    if (!isConnected || worker?.isChosen) continue;
+    const heldMax = Math.max(harmlessJobsMax, worker?.perSecond ?? 0, most?.inflightMessages ?? 0);
     if (inflightMessages > heldMax) most = session;
   }
   return most;

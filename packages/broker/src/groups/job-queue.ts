@@ -184,7 +184,7 @@ export class StoredJobs implements JobQueue, Lender {
       const needsLoan = !receiver.isDurable || this.#context.durability!.isFull;
       if (qos === 1 && needsLoan) return this.#lend(message, receiver, member);
       // A fast worker gets loans to save a write. A slow one keeps its long jobs over a reconnect.
-      if (qos === 1 && receiver.window?.isFast && !this.#store.isCrowded) {
+      if (qos === 1 && receiver.worker?.isFast && !this.#store.isCrowded) {
         if (this.#lend(message, receiver, member)) return true;
         if (canBorrowSoon(receiver, member)) return false;
       }
@@ -228,24 +228,24 @@ export class StoredJobs implements JobQueue, Lender {
   }
 
   /** A loan needs no entry, so it also empties a full disk. */
-  #lend(message: Message, worker: Session, member: Member): boolean {
+  #lend(message: Message, { worker }: Session, member: Member): boolean {
     const loan = { lender: this, delivery: this.#store.next! };
-    if (!worker.borrow(message, member, loan)) return false;
+    if (!worker?.borrow(message, member, loan)) return false;
     this.#takeOut();
     return true;
   }
 
   /** The disk forgets the message first, so no other worker gets it after a crash. [MQTT-4.8.2-5] */
-  #giveForGood(message: Message, worker: Session, member: Member): boolean {
+  #giveForGood(message: Message, session: Session, member: Member): boolean {
     const { router, clock } = this.#context;
-    const window = worker.window;
-    if (window === null) return false;
-    window.promised += 1;
+    const { worker } = session;
+    if (worker === null) return false;
+    worker.promised += 1;
     this.drop();
     this.#durable.settle(() => {
-      window.promised -= 1;
-      if (!worker.isConnected || !worker.take(message, member))
-        router.redeliver(message, member.filter, worker, clock.steadyMs());
+      worker.promised -= 1;
+      if (!session.isConnected || !session.take(message, member))
+        router.redeliver(message, member.filter, session, clock.steadyMs());
     });
     return true;
   }
@@ -255,8 +255,8 @@ export class StoredJobs implements JobQueue, Lender {
  * Whether only the group's own messages keep a worker busy. A loan needs an empty queue, so among
  * other messages a job has to queue up, or it would never get its turn.
  */
-function canBorrowSoon({ takesMore, window, queue }: Session, { filter }: Member): boolean {
-  return !takesMore && window!.hasOnlyJobsOf(filter, queue);
+function canBorrowSoon({ takesMore, worker, queue }: Session, { filter }: Member): boolean {
+  return !takesMore && worker!.hasOnlyJobsOf(filter, queue);
 }
 
 /**

@@ -49,9 +49,9 @@ export class JobReturns {
   }
 
   #mustReturn(session: Session): boolean {
-    const { queue, isConnected, window } = session;
-    if (window === null || !this.#mayReturn(session)) return false;
-    const keptMax = isConnected ? lagSecondsMax * window.perSecond : 0;
+    const { queue, isConnected, worker } = session;
+    if (worker === null || !this.#mayReturn(session)) return false;
+    const keptMax = isConnected ? lagSecondsMax * worker.perSecond : 0;
     // A message that waits only for the disk will be sent in a moment.
     const isWaiting = !isConnected || session.inflightMessages > 0;
     return (isWaiting && queue.length > keptMax) || isAbandoned(session);
@@ -93,6 +93,6 @@ export class JobReturns {
   }
 }
 
-function isAbandoned({ isConnected, inflightMessages, window }: Session): boolean {
-  return !isConnected && inflightMessages > 0 && window!.offlineSeconds >= abandonedSeconds;
+function isAbandoned({ isConnected, inflightMessages, worker }: Session): boolean {
+  return !isConnected && inflightMessages > 0 && worker!.offlineSeconds >= abandonedSeconds;
 }

@@ -72,7 +72,7 @@ export function keepsUp(
 ): boolean {
   let perSecond = 0;
   for (const member of local)
-    if (mayTake(member)) perSecond += (member.receiver as Session).window?.perSecond ?? 0;
+    if (mayTake(member)) perSecond += (member.receiver as Session).worker?.perSecond ?? 0;
   return waiting < perSecond;
 }
 
@@ -80,7 +80,7 @@ export function keepsUp(
 export function hasRoom({ receiver, qos }: Member, messageQos: number): boolean {
   if (!receiver.jobRoom) return false;
   if (qos < 2 || messageQos < 2 || !(receiver instanceof Session)) return true;
-  return receiver.load + receiver.window!.promised < receiver.inflightMax;
+  return receiver.load + receiver.worker!.promised < receiver.inflightMax;
 }
 
 /** Whether a member has the right to a message and can take its size, as far as this home knows. */

@@ -193,5 +193,5 @@ export function sendStored(context: SubackContext, session: Session, granted: Gr
   if (session.subscriptions.get(request.filter) !== subscription) return;
   const walk = granted.search ?? retainedWalk(session, parsed.filter);
   granted.search = null;
-  session.feed(subscription, walk);
+  session.sendRetained(subscription, walk);
 }

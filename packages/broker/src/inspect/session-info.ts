@@ -155,7 +155,7 @@ export function* subscriptionsOf(session: Session): Generator<SubscriptionInfo, 
 /** Describes the messages in flight. Stored messages are read from the log. */
 export async function inflightOf(
   context: InspectContext,
-  { outbound, window }: Session,
+  { outbound, worker }: Session,
   countMax: number,
 ): Promise<readonly InflightInfo[]> {
   const sent: [Omit<InflightInfo, 'message'>, Delivery | StoredDelivery | undefined][] = [];
@@ -164,7 +164,7 @@ export async function inflightOf(
   });
   const found: InflightInfo[] = [];
   for (const [info, own] of sent) {
-    const delivery = window?.loans.get(info.packetId)?.delivery ?? own;
+    const delivery = worker?.loans.get(info.packetId)?.delivery ?? own;
     let message: QueuedInfo | null = null;
     if (delivery instanceof Delivery) message = deliveryInfo(delivery);
     else if (delivery !== undefined && delivery.at > 0) {

@@ -50,7 +50,8 @@ export function resume(
   if (qos > qosMax) subscription.replace({ qos: qosMax, noLocal, retainAsPublished, identifier });
   session.route(subscription);
   storeSuspension(context, subscription);
-  if (owedRetained.delete(subscription)) session.feed(subscription, retainedWalk(session, filter));
+  if (owedRetained.delete(subscription))
+    session.sendRetained(subscription, retainedWalk(session, filter));
 }
 
 /** Stores whether a subscription of a durable session is suspended. */

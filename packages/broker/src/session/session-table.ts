@@ -161,7 +161,7 @@ export class SessionTable {
   disconnected(session: Session, outlet: Outlet): void {
     if (session.outlet !== outlet) return;
     session.outlet = null;
-    session.resetWindow();
+    session.worker?.reset();
     session.feeds?.detach(outlet.reasonCode);
     const { will, expirySeconds } = session;
     if (expirySeconds === 0) {

@@ -1,6 +1,14 @@
 /**
  * The state of one client identifier: subscriptions, messages in flight, queue and will. A session
  * outlives its connection until it expires, and decides when each message is sent.
+ *
+ *     offline ⇄ connected (`attach`, `SessionTable.disconnected`) → ended (`clear`)
+ *
+ * - On a new connection, all messages in flight are resent before any queued one is sent.
+ * - A stored session sends nothing until the acknowledgements of its last connection are durable.
+ * - Readers, other homes and balanced groups are sessions too, which never have an outlet.
+ *
+ * See docs/internals/stored-messages.md and docs/adr/0003-synchronous-hot-path.md.
  */
 
 import type { QoS } from '@godwit/protocol';
@@ -36,7 +44,7 @@ import type { QueueOwner, SessionQueue } from './session-queue.ts';
 import { type SessionStore, storedInflightMax } from './session-store.ts';
 import { SubscriptionSet } from './subscription-set.ts';
 import type { PendingWill } from './will.ts';
-import type { Loan, WorkerWindow } from './worker-window.ts';
+import type { WorkerWindow } from './worker-window.ts';
 
 /** The Session Expiry Interval of a session that never expires. */
 export const neverExpires = 0xffffffff;
@@ -85,7 +93,7 @@ export class Session extends Deadline implements SharedReceiver, QueueOwner {
   /** Null until the session subscribes to a stream or a work queue. */
   feeds: SessionFeeds | null;
   /** Null until the session has been a member of a group with the strategy `balanced`. */
-  window: WorkerWindow | null;
+  worker: WorkerWindow | null;
   /** Subscriptions that were revoked while messages were queued; null if there are none. */
   #withdrawn: Withdrawn | null;
   /** Both windows are created at their first QoS 1 or 2 message. */
@@ -123,7 +131,7 @@ export class Session extends Deadline implements SharedReceiver, QueueOwner {
     this.ownLimits = null;
     this.receives = null;
     this.feeds = null;
-    this.window = null;
+    this.worker = null;
     this.#withdrawn = null;
     this.#outbound = null;
     this.#inbound = null;
@@ -205,13 +213,12 @@ export class Session extends Deadline implements SharedReceiver, QueueOwner {
   }
 
   get jobRoom(): number {
-    const { window, queue } = this;
-    // Many programs handle the messages of a subscription only after its SUBACK.
-    if (window === null || !this.isReady || this.outlet!.openRequests) return 0;
-    // Up to half a second of work waits in the queue, so a fast worker never waits for the disk.
-    const queuedMax = Math.min(window.perSecond, queue.messagesMax) >> 1;
-    const limit = Math.min(window.limitOf(this), this.inflightMax + queuedMax);
-    return Math.max(0, limit - this.load - window.promised);
+    return this.worker?.room ?? 0;
+  }
+
+  /** Sending waits for the session's state to become durable. */
+  get isHeld(): boolean {
+    return this.#holds > 0;
   }
 
   /** Attaches the session's store. Call it before the session gets any message. */
@@ -387,24 +394,6 @@ export class Session extends Deadline implements SharedReceiver, QueueOwner {
     );
   }
 
-  /** Sends a message with QoS 1 that its group keeps. @returns false if it cannot be sent at once */
-  borrow(message: Message, member: DeliveryTerms, loan: Loan): boolean {
-    const { outlet, window } = this;
-    if (window === null || this.#holds > 0 || !this.takesMore) return false;
-    const packetId = this.context.large.takes(message) ? this.queue.reservePacketId() : 0;
-    if (packetId === 0) return false;
-    window.loans.set(packetId, loan);
-    window.slowStart?.beginRound(this.load);
-    const header = publishHeader(1, member.retainAsPublished && message.retain, false);
-    return outlet!.publish(message, header, packetId, member.identifiers);
-  }
-
-  /** Returns the lent messages to their groups, because the connection has ended. */
-  resetWindow(): void {
-    for (const packetId of this.window?.loans.keys() ?? []) this.outbound.release(packetId);
-    this.window?.reset();
-  }
-
   takePacket(packet: PublishRun, member: DeliveryTerms): boolean {
     return member.identifiers === null && this.offerRun(packet, member);
   }
@@ -431,8 +420,8 @@ export class Session extends Deadline implements SharedReceiver, QueueOwner {
     if (this.#withdrawn !== null) this.forgetWithdrawn();
     if (!this.mayReceive(message)) return OfferOutcome.unauthorized;
     if (qos > 0) {
-      this.window?.slowStart?.beginRound(this.load + 1);
-      if (groupFilter !== null) this.window?.noteJob(groupFilter, this.queue);
+      this.worker?.slowStart?.beginRound(this.load + 1);
+      if (groupFilter !== null) this.worker?.noteJob(groupFilter, this.queue);
       if (!message.retain) return this.queue.take(message, qos, retain, identifiers, groupFilter);
       const { added, length } = this.queue;
       const outcome = this.queue.take(message, qos, retain, identifiers, groupFilter);
@@ -495,7 +484,7 @@ export class Session extends Deadline implements SharedReceiver, QueueOwner {
    * Sends the retained messages in `walk` to a new subscription, now or by and by.
    * @param queuedTopics for a feed that a restart interrupted: the topics that it had queued
    */
-  feed(
+  sendRetained(
     subscription: Subscription,
     walk: RetainedWalk,
     queuedTopics: ReadonlySet<string> | null = null,
@@ -539,7 +528,7 @@ export class Session extends Deadline implements SharedReceiver, QueueOwner {
     this.inflightMax = Math.min(receiveMaximum, inflightMax, ownMax, ours);
     if (this.outlet !== null) this.feeds?.detach();
     this.outlet = outlet;
-    this.resetWindow();
+    this.worker?.reset();
     this.#isCatchingUp = this.context.queueQos0;
     this.#outbound?.reset(this.inflightMax);
     if (this.inflightMessages > 0) this.qos0Order.retained.beforeResend();
@@ -584,7 +573,7 @@ export class Session extends Deadline implements SharedReceiver, QueueOwner {
    * @returns the shared messages in memory that another member may still get
    */
   clear(): Delivery[] {
-    this.resetWindow();
+    this.worker?.reset();
     const shared = this.queue instanceof MemoryQueue ? this.queue.clear() : [];
     this.#retained?.clear();
     this.#qos0Order?.retained.clear();
@@ -592,7 +581,7 @@ export class Session extends Deadline implements SharedReceiver, QueueOwner {
     this.feeds?.clear();
     this.subscriptions.clear();
     if (this.formerMemberships) this.formerMemberships = 0;
-    this.window = null;
+    this.worker = null;
     this.#outbound = null;
     this.#inbound = null;
     return shared;

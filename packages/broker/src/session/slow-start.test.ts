@@ -4,7 +4,11 @@ import { VirtualClock } from '@godwit/testkit';
 import { SlowStart } from './slow-start.ts';
 import { WorkerWindow } from './worker-window.ts';
 
-const worker = { inflightMax: 1024, context: { limits: { inflightMax: 1024 } } };
+/** A connected session without a queue, which holds nothing itself. */
+const session = {
+  ...{ isReady: true, outlet: {}, queue: { messagesMax: 0 }, load: 0 },
+  ...{ inflightMax: 1024, context: { limits: { inflightMax: 1024 } } },
+};
 
 /** Keeps a worker's window full for each phase's seconds. @returns the messages that it holds at the end */
 async function heldAfter(
@@ -12,10 +16,10 @@ async function heldAfter(
   ...phases: [jobMs: number, seconds: number][]
 ): Promise<number> {
   const clock = new VirtualClock();
-  const window = new WorkerWindow(new SlowStart(clock, 600));
+  const window = new WorkerWindow(session as never, new SlowStart(clock, 600));
   let [load, running, jobMs] = [0, 0, 0];
   const fill = (): void => {
-    while (load < Math.min(window.limitOf(worker), 1024)) {
+    while (load < window.room) {
       load += 1;
       window.slowStart!.beginRound(load);
     }

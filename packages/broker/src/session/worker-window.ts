@@ -1,6 +1,9 @@
 /** What a member of a balanced group has borrowed, and how fast it acknowledges messages. */
+import type { Message } from '../message/message.ts';
+import { publishHeader } from '../message/publish-header.ts';
+import type { DeliveryTerms } from '../routing/receiver.ts';
 import type { StoredDelivery } from './delivery.ts';
-import type { SessionQueue } from './session-queue.ts';
+import type { QueueOwner, SessionQueue } from './session-queue.ts';
 import type { SlowStart } from './slow-start.ts';
 
 /** A message that stays in its group's stored queue while a worker has it. */
@@ -29,14 +32,12 @@ const fastPerSecond = 100;
 /** The Receive Maximum that Godwit's client states if its program has chosen none. */
 const unchosenWindow = 1000;
 
-export interface Worker {
-  readonly inflightMax: number;
-  readonly context: { readonly limits: { readonly inflightMax: number } };
-}
-
-/** Whether a Receive Maximum or a rule has chosen this worker's window. */
-export function hasOwnWindow({ inflightMax, context }: Worker): boolean {
-  return inflightMax < Math.min(context.limits.inflightMax, unchosenWindow);
+/** A session as its worker's window sees it. */
+interface WorkerSession extends QueueOwner {
+  readonly isReady: boolean;
+  readonly isHeld: boolean;
+  readonly takesMore: boolean;
+  readonly load: number;
 }
 
 export class WorkerWindow {
@@ -48,18 +49,36 @@ export class WorkerWindow {
   /** The backlogs that wait for this worker. The backlog that it has served last comes last. */
   readonly backlogs: Set<WorkerBacklog> = new Set();
   readonly slowStart: SlowStart | null;
+  readonly #session: WorkerSession;
   #acknowledgedThisSecond = 0;
   #acknowledgedLately = 0;
   /** The newest unbroken run of one group's messages in the session, by the queue's `added`. */
   readonly #run = { groupFilter: '', start: 0, end: 0 };
 
-  constructor(slowStart: SlowStart | null) {
+  constructor(session: WorkerSession, slowStart: SlowStart | null) {
+    this.#session = session;
     this.slowStart = slowStart;
   }
 
+  /** Whether a Receive Maximum or a rule has chosen this worker's window. */
+  get isChosen(): boolean {
+    const { inflightMax, context } = this.#session;
+    return inflightMax < Math.min(context.limits.inflightMax, unchosenWindow);
+  }
+
+  /** The number of further jobs that the worker may hold now. */
+  get room(): number {
+    const { isReady, outlet, queue, inflightMax, load } = this.#session;
+    // Many programs handle the messages of a subscription only after its SUBACK.
+    if (!isReady || outlet!.openRequests) return 0;
+    // Up to half a second of work waits in the queue, so a fast worker never waits for the disk.
+    const queuedMax = Math.min(this.perSecond, queue.messagesMax) >> 1;
+    return Math.max(0, Math.min(this.#slowLimit, inflightMax + queuedMax) - load - this.promised);
+  }
+
   /** The limit of a slow start. A busy broker makes rounds long too, so a second of work always fits. */
-  limitOf(worker: Worker): number {
-    if (this.slowStart === null || hasOwnWindow(worker)) return Number.POSITIVE_INFINITY;
+  get #slowLimit(): number {
+    if (this.slowStart === null || this.isChosen) return Number.POSITIVE_INFINITY;
     return Math.max(this.slowStart.limit, this.perSecond);
   }
 
@@ -70,6 +89,18 @@ export class WorkerWindow {
 
   get isFast(): boolean {
     return this.perSecond >= fastPerSecond;
+  }
+
+  /** Sends a message with QoS 1 that its group keeps. @returns false if it cannot be sent at once */
+  borrow(message: Message, member: DeliveryTerms, loan: Loan): boolean {
+    const session = this.#session;
+    if (session.isHeld || !session.takesMore) return false;
+    const packetId = session.context.large.takes(message) ? session.queue.reservePacketId() : 0;
+    if (packetId === 0) return false;
+    this.loans.set(packetId, loan);
+    this.slowStart?.beginRound(session.load);
+    const header = publishHeader(1, member.retainAsPublished && message.retain, false);
+    return session.outlet!.publish(message, header, packetId, member.identifiers);
   }
 
   /** Notes a group's message that is about to enter the session's queue. */
@@ -99,8 +130,9 @@ export class WorkerWindow {
     for (const backlog of this.backlogs) backlog.wake();
   }
 
-  /** A connection has begun or ended. The next one may be slower. */
+  /** Returns the lent messages, because a connection has begun or ended. The next one may be slower. */
   reset(): void {
+    for (const packetId of this.loans.keys()) this.#session.outbound.release(packetId);
     for (const { lender, delivery } of this.loans.values()) lender.recall(delivery);
     this.loans.clear();
     this.slowStart?.reset();

@@ -63,7 +63,7 @@ export class ShareImport {
       const { receiver: session, filter } = subscription;
       const queued = this.#sessions.get(session)!;
       const skipped = fedTopics.length === 0 ? queued : new Set([...queued, ...fedTopics]);
-      session.feed(subscription, retainedWalk(session, filter), skipped);
+      session.sendRetained(subscription, retainedWalk(session, filter), skipped);
     }
   }
 

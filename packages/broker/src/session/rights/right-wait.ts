@@ -26,7 +26,7 @@ interface Waiter extends QueueOwner {
   readonly key: string;
   readonly subscriptions: SubscriptionSet;
   readonly withdrawn: ReadonlySet<string>;
-  readonly window: WorkerWindow | null;
+  readonly worker: WorkerWindow | null;
   readonly feeds: { of(subscription: Subscription): unknown } | null;
   fedTopics(subscription: Subscription): string[] | null;
 }
@@ -130,10 +130,10 @@ export class RightWait extends Deadline {
   /** Whether the client would get an allowed message if the queue went on. */
   #holdsUp(): boolean {
     const session = this.#session;
-    const { queue, window, feeds } = session;
+    const { queue, worker, feeds } = session;
     if (queue.added > this.#addedBefore) return true;
     // Groups, streams, work queues and retained messages wait outside the queue until it is empty.
-    if (window?.backlogs.values().some(({ messages }) => messages > 0)) return true;
+    if (worker?.backlogs.values().some(({ messages }) => messages > 0)) return true;
     for (const one of session.subscriptions.values())
       if (!one.isSuspended && (feeds?.of(one) || session.fedTopics(one) !== null)) return true;
     const key = `${this.#isResending} ${session.withdrawn.size}`;
