@@ -8,7 +8,7 @@ if [ "$limit" -lt 83886080 ] 2> /dev/null; then
 fi
 # The data's volume remembers the defaults with which it has begun. A configuration's own key wins.
 defaults=${GODWIT_DEFAULTS_FILE:-/var/lib/godwit/defaults}
-note_defaults() { echo 0.8 > "$defaults"; }
+note_defaults() { echo 0.9 > "$defaults"; }
 use_defaults() { if [ -r "$defaults" ]; then export GODWIT_DEFAULTS="${GODWIT_DEFAULTS-$(cat "$defaults")}"; fi; }
 # The Kubernetes manifest and the Compose files of a cluster name their own file. If its folder is missing, the
 # installation is new. If only the file is missing, the installation began when they all had the defaults 0.7.

@@ -35,7 +35,7 @@ services:
     build: *image
     entrypoint: [sh, -c]
     # A new cluster notes the recommended defaults, and keeps them through upgrades.
-    command: ["cd /etc/godwit-nodes && { [ -s token ] || { echo 0.8 > defaults && openssl rand -hex 24 > token; }; }"]
+    command: ["cd /etc/godwit-nodes && { [ -s token ] || { echo 0.9 > defaults && openssl rand -hex 24 > token; }; }"]
     volumes: [*secrets]
 
   a:

@@ -12,5 +12,5 @@ openssl req -x509 $key -subj /CN=godwit-node -CA ca.crt -CAkey ca.key -keyout tl
 rm ca.key
 # Nodes and log servers run as different users, and only they mount this volume.
 chmod 644 tls.key
-echo 0.8 > defaults
+echo 0.9 > defaults
 openssl rand -hex 24 > token

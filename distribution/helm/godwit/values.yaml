@@ -17,7 +17,7 @@ config: |
   [topics]
   controlCharacters = "refuse"
 
-# The recommended defaults, unless `config` has the key `defaults`. Default: "0.8" for a new release;
+# The recommended defaults, unless `config` has the key `defaults`. Default: "0.9" for a new release;
 # an installed one keeps its own. "none" turns them off.
 defaults: ""
 

@@ -31,7 +31,7 @@ suite('godwit config', () => {
     equal(code, 0);
     match(
       stderr,
-      /^warning: sys.alarmWebhook cannot be used: write "%" .* as %25\nadvice: make defaults = "0.8" .*\n( {2}.*\n)+$/,
+      /^warning: sys.alarmWebhook cannot be used: write "%" .* as %25\nadvice: make defaults = "0.9" .*\n( {2}.*\n)+$/,
     );
   });
 

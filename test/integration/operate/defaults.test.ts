@@ -74,7 +74,7 @@ const ways: Record<string, (site: Site) => Promise<unknown> | unknown> = {
 
 for (const [name, install] of Object.entries(ways)) {
   test(`${name} gives the recommended defaults`, async t => {
-    equal(await install(new Site(t)), '0.8');
+    equal(await install(new Site(t)), '0.9');
   });
 }
 
@@ -84,7 +84,7 @@ for (const [name, start] of Object.entries(manifests)) {
     await start(fresh);
     older.write('etc-nodes/token', 'secret');
     for (const site of [fresh, older]) site.write('var/lib/data/godwit.json', '');
-    deepEqual([await start(fresh), await start(older), await start(older)], ['0.8', '0.7', '0.7']);
+    deepEqual([await start(fresh), await start(older), await start(older)], ['0.9', '0.7', '0.7']);
   });
 }
 
@@ -93,7 +93,7 @@ test('a volume keeps the defaults with which it has begun', async t => {
   fresh.write('var/lib/lost+found/file', '');
   await startImage(fresh);
   for (const site of [fresh, older]) site.write('var/lib/godwit.json', '');
-  deepEqual([await startImage(fresh), await startImage(older)], ['0.8', '']);
+  deepEqual([await startImage(fresh), await startImage(older)], ['0.9', '']);
   older.write('var/lib/defaults', '0.6\n');
   equal(await startImage(older), '0.6');
   equal(await startImage(fresh, ['GODWIT_DEFAULTS=']), '');
@@ -116,5 +116,5 @@ test("the defaults of the manifest's volume outlast a restore", async t => {
   await old.start('[storage]\ndataDir = "@/var/lib/data"');
   await godwit(['store', 'backup', old.path('var/lib/data'), old.path('backup')]);
   await godwit(['store', 'restore', next.path('var/lib/data'), old.path('backup')]);
-  equal(await startPod(next), '0.8');
+  equal(await startPod(next), '0.9');
 });

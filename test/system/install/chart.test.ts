@@ -81,7 +81,7 @@ suite('a release', options, () => {
     match(await shell.run(launcher, 'config', 'check', 'plain.toml'), /is valid/);
     await deploy('plain', { resources: { requests: { cpu: 500 } } });
     await scheduled('plain', 'False');
-    equal(await defaultsOf('plain'), '0.8');
+    equal(await defaultsOf('plain'), '0.9');
     await shell.run('helm', 'rollback', 'plain');
     await scheduled('plain');
     await shell.run('helm', 'uninstall', 'plain');

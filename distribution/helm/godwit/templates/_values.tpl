@@ -19,7 +19,7 @@ The recommended defaults; empty for none. An installed release keeps those that 
 {{- define "godwit.defaults" -}}
 {{- $installed := lookup "v1" "ConfigMap" .Release.Namespace (include "godwit.name" .) | dig "metadata" "annotations" "godwit/defaults" "" -}}
 {{- $isNew := and .Release.IsInstall (lookup "apps/v1" "StatefulSet" .Release.Namespace "") -}}
-{{- $wanted := or .Values.defaults $installed (empty $isNew | ternary "none" "0.8") | toString -}}
+{{- $wanted := or .Values.defaults $installed (empty $isNew | ternary "none" "0.9") | toString -}}
 {{ if ne $wanted "none" }}{{ $wanted }}{{ end }}
 {{- end -}}
 

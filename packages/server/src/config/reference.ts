@@ -155,8 +155,8 @@ ${rows.join('')}`;
 
 function defaultsSection({ description }: SchemaNode): string {
   const rows = recommendations.map(
-    ({ key, value, reason, since = defaultsVersions[0] }) =>
-      `| \`${key}\` | \`${literal(value)}\` | ${since} | ${reason} |\n`,
+    ({ key, value, reason, since = defaultsVersions[0], isWithdrawn }) =>
+      `| \`${key}\` | \`${literal(value)}\` | ${isWithdrawn ? 'only ' : ''}${since} | ${reason} |\n`,
   );
   return `## defaults
 

@@ -25,13 +25,13 @@ function read(text: string, environment = {}): ReturnType<typeof readSources> {
 async function changesIn(
   text: string,
   environment = {},
-  version = '0.8',
+  version = '0.9',
 ): Promise<Record<string, unknown>> {
   const before = await read(text, environment);
   const after = await read(`defaults = "${version}"\n${text}`, environment);
   const changes = configDiff(before.config, { ...after.config, defaults: undefined });
   const values = Object.fromEntries(changes.map(({ path, after }) => [path, after]));
-  if (version === '0.8')
+  if (version === '0.9')
     deepEqual(
       Object.fromEntries(before.recommended!.map(({ key, value }) => [key, value])),
       values,
@@ -80,8 +80,8 @@ test('a wrong value or a wrong place is named', async () => {
     read('defaults = 0.6'),
     /a\.toml:1: defaults is 0\.6; expected "0\.6".*; put it in quotes/,
   );
-  await rejects(read('defaults = 0.5'), /"0\.8"$/);
-  await rejects(read('', { GODWIT_DEFAULTS: '0.9' }), /GODWIT_DEFAULTS: defaults is "0\.9"/);
+  await rejects(read('defaults = 0.5'), /"0\.9"$/);
+  await rejects(read('', { GODWIT_DEFAULTS: '9.9' }), /GODWIT_DEFAULTS: defaults is "9\.9"/);
   await rejects(read('defaults = "0.6"\nauth = 1\nauthenticators = [2]'), /auth is 1; expected/);
   await rejects(read('[auth]\ndefaults = "0.6"'), /auth\.defaults; .*above the first table/);
 });
@@ -91,4 +91,9 @@ test('the set 0.7 adds to the set 0.6, and a written key still wins', async () =
   deepEqual([config.delivery.sharedStrategy, config.auth.unavailablePolicy], ['balanced', 'close']);
   const own = await read('defaults = "0.7"\ndelivery.sharedStrategy = "sticky-topic"');
   equal(own.config.delivery.sharedStrategy, 'sticky-topic');
+});
+
+test('the set 0.9 is the set 0.8 without the slow start of workers', async () => {
+  const { 'delivery.workerSilenceSeconds': seconds, ...others } = await changesIn(full, {}, '0.8');
+  deepEqual([seconds, await changesIn(full)], [60, others]);
 });

@@ -6,17 +6,19 @@ import type { AuthenticatorConfig } from '../config.ts';
 import type { Recommendation } from '../config-sources.ts';
 import { hasAutomaticRechecks, hasRechecks } from '../sections/authenticator-keys.ts';
 
-/** The values of `defaults`, oldest first. Each set includes the sets before it. */
-export const defaultsVersions = ['0.6', '0.7', '0.8'] as const;
+/** The values of `defaults`, oldest first. Each set builds on the set before it. */
+export const defaultsVersions = ['0.6', '0.7', '0.8', '0.9'] as const;
 
 /** The newest value of `defaults`, which a new installation gets. */
-export const newestDefaults = '0.8';
+export const newestDefaults = '0.9';
 
 type Table = Readonly<Record<string, unknown>>;
 
 interface Row extends Recommendation {
   /** The first set that has the value. Default: the oldest set. */
   readonly since?: (typeof defaultsVersions)[number];
+  /** Only the set `since` has the value, and no later one. */
+  readonly isWithdrawn?: true;
   /** Whether the value suits the table that has the key, which is undefined if nobody wrote it. */
   suits?(table: Table | undefined): boolean;
 }
@@ -95,8 +97,9 @@ export const recommendations: readonly Row[] = [
     key: 'delivery.workerSilenceSeconds',
     value: 60,
     since: '0.8',
+    isWithdrawn: true,
     reason:
-      'A worker with jobs of up to a minute then holds only a few, and the others get the rest.',
+      'A slow worker without a window then holds only a few jobs. Later versions leave this out, because it starves thread pools and batch workers.',
   },
 ];
 
@@ -107,8 +110,9 @@ export const recommendations: readonly Row[] = [
 export function recommendedFor(written: Table): Recommendation[] {
   const versions: readonly unknown[] = defaultsVersions;
   const chosen = versions.indexOf(written.defaults ?? newestDefaults);
-  return recommendations.flatMap(({ key, value, reason, since, suits }) => {
-    if (versions.indexOf(since) > chosen) return [];
+  return recommendations.flatMap(({ key, value, reason, since, isWithdrawn, suits }) => {
+    const first = versions.indexOf(since);
+    if (first > chosen || (isWithdrawn && first < chosen)) return [];
     const [section, name, nameInItem] = key.split('.');
     const found = written[section];
     const items = Array.isArray(found) ? found : [];
