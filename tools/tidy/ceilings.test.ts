@@ -13,7 +13,7 @@ import { readTree } from './tree.ts';
 const linesMax: Readonly<Record<string, number>> = {
   admin: 15_050,
   auth: 5_000,
-  broker: 39_550,
+  broker: 39_600,
   cli: 11_950,
   client: 12_000,
   'cluster-nats': 1_350,

@@ -21,7 +21,6 @@ import type { PendingWill } from '../session/will.ts';
 import { Acceptor, type AcceptorContext, type AcceptorHandlers } from './acceptor.ts';
 import { BroadcastCache } from './broadcast-cache.ts';
 import { type DurableParts, DurableSession, durableOf } from './durable-session.ts';
-import { HeldWills } from './held-wills.ts';
 import { LateMessages } from './late-messages.ts';
 import { QueueQuotas } from './queue-quotas.ts';
 import { Records, type RecordsContext } from './records.ts';
@@ -29,7 +28,8 @@ import { Recovery, type RecoveryContext } from './recovery.ts';
 import { RetainedSaver } from './retained-saver.ts';
 import { TimeSaver } from './time-saver.ts';
 import { UnstoredValues } from './unstored-values.ts';
-import { WillStore } from './will-store.ts';
+import { HeldWills } from './wills/held-wills.ts';
+import { WillStore } from './wills/will-store.ts';
 
 interface DurabilityContext extends AcceptorContext, RecordsContext, RecoveryContext {
   readonly topicRules: TopicRules | null;

@@ -45,12 +45,12 @@ import { jumpMinMs, type SteadyClock } from '../time/steady-clock.ts';
 import type { Acceptor } from './acceptor.ts';
 import { DoneDeliveries } from './done-deliveries.ts';
 import { type DurableSession, durableOf } from './durable-session.ts';
-import type { HeldWills } from './held-wills.ts';
 import type { NumberedSessions } from './numbered-sessions.ts';
 import type { Records } from './records.ts';
 import type { RetainedSaver } from './retained-saver.ts';
 import { placeOf } from './stored-delivery.ts';
-import type { WillStore } from './will-store.ts';
+import type { HeldWills } from './wills/held-wills.ts';
+import type { WillStore } from './wills/will-store.ts';
 
 export interface RecoveryContext {
   readonly clock: SteadyClock;

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { PacketType, ReasonCode } from '@godwit/protocol';
-import { durableWorld } from '../testing/durable-world.ts';
-import { arrivedAt, textOf } from '../testing/test-broker.ts';
+import { durableWorld } from '../../testing/durable-world.ts';
+import { arrivedAt, textOf } from '../../testing/test-broker.ts';
 
 test('after a restart, QoS 0 does not overtake QoS 0 that was queued behind a will', async () => {
   const slow = { properties: { receiveMaximum: 1 } };

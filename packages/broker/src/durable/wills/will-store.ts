@@ -4,8 +4,8 @@
  * the log until the will's record is gone. Recovery ignores a record whose id it finds in the log.
  */
 import type { AcceptLog, Engine, Table } from '@godwit/storage';
-import { readWill, spareWillKey, writeWill } from '../format/will-record.ts';
-import type { LiveWillRecord, WillRecord } from '../session/will.ts';
+import { readWill, spareWillKey, writeWill } from '../../format/will-record.ts';
+import type { LiveWillRecord, WillRecord } from '../../session/will.ts';
 
 export class WillStore {
   readonly #table: Table;

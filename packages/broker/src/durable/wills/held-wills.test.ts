@@ -1,8 +1,8 @@
 import { deepEqual, match } from 'node:assert/strict';
 import { test } from 'node:test';
 import { PacketType } from '@godwit/protocol';
-import { Connection } from '../connection/connection.ts';
-import { durableWorld } from '../testing/durable-world.ts';
+import { Connection } from '../../connection/connection.ts';
+import { durableWorld } from '../../testing/durable-world.ts';
 import { HeldWills } from './held-wills.ts';
 
 test('after a crash, wills wait for their clients; only those who stay away are reported', async () => {

@@ -6,10 +6,10 @@
  * because the client may be back under another identifier.
  */
 
-import type { Metrics } from '../metrics/metrics.ts';
-import type { PendingWill, WillContext } from '../session/will.ts';
-import { clientKey, type NamedClient } from '../shares/qualified-name.ts';
-import { Deadline } from '../time/timer-wheel.ts';
+import type { Metrics } from '../../metrics/metrics.ts';
+import type { PendingWill, WillContext } from '../../session/will.ts';
+import { clientKey, type NamedClient } from '../../shares/qualified-name.ts';
+import { Deadline } from '../../time/timer-wheel.ts';
 
 type HoldContext = Pick<WillContext, 'wheel' | 'homes' | 'clock'> & { readonly metrics: Metrics };
 

@@ -2,9 +2,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { PacketType } from '@godwit/protocol';
-import { type DurableWorld, durableWorld } from '../testing/durable-world.ts';
-import { HandEngine } from '../testing/hand-engine.ts';
-import { arrivedAt, textOf } from '../testing/test-broker.ts';
+import { type DurableWorld, durableWorld } from '../../testing/durable-world.ts';
+import { HandEngine } from '../../testing/hand-engine.ts';
+import { arrivedAt, textOf } from '../../testing/test-broker.ts';
 import { WillStore } from './will-store.ts';
 
 function sensor(world: DurableWorld, text: string, willDelayInterval = 0) {
