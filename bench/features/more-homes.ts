@@ -61,6 +61,10 @@ async function measure(
   const read = () => new Map(members.flatMap(machine => [...threadsOf(machine)]));
   const [before, { delivered }, startMs] = [read(), load, clock.monotonicMs()];
   await round();
+  if (load.closed > 0)
+    throw new Error(
+      `${load.closed} devices were disconnected. Other load on this computer starves a machine, and the cluster then sets it aside.`,
+    );
   const usedMs = Array.from(read(), ([id, { cpuMs }]) => cpuMs - (before.get(id)?.cpuMs ?? 0));
   const count = load.delivered - delivered;
   return [(1000 * count) / (clock.monotonicMs() - startMs), (1000 * Math.max(...usedMs)) / count];

@@ -15,6 +15,8 @@ export type Prefix = 'group' | 'flow';
 export class FullLoad {
   sent = 0;
   delivered = 0;
+  /** The connections that the broker has closed. They do not come back. */
+  closed = 0;
   /** Null while nothing is sent. */
   #prefix: Prefix | null = null;
   /** For each device whose last reading is acknowledged, the function that sends its next one. */
@@ -48,6 +50,7 @@ export class FullLoad {
 
   async #addDevice(host: string, number: number): Promise<void> {
     const socket = await signIn(host, `device-${number}`);
+    socket.on('close', () => (this.closed += 1));
     const fields = { cmd: 'publish', qos: 1, messageId: 1, dup: false, retain: false } as const;
     const [group, flow] = ['group', 'flow'].map(prefix =>
       generate({ ...fields, topic: `${prefix}/device-${number}`, payload }),
