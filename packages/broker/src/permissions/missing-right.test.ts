@@ -131,6 +131,23 @@ for (const disk of ['none', 'automatic'] as const)
         deepEqual([await shop.work(client, 6), waits(), dropped()], [['100'], [], 8]);
       });
 
+    for (const [when, offlineMs] of [
+      ['while it is connected', 0],
+      ['while it is offline', 60_000],
+    ] as const)
+      test(`drops nothing if the messages that it held up lose their right too, ${when}`, async () => {
+        const { shop, client, set, dropped } = await stopped();
+        await published(shop.boss, 'free', '100');
+        await shop.work(client, 5);
+        if (offlineMs > 0) client.stream.destroy();
+        await shop.world.clock.advance(offlineMs);
+        await set({ other: false });
+        const next = offlineMs > 0 ? await shop.connect('consumer', 'a') : client;
+        deepEqual([await shop.hold(next, 100), dropped()], [[], 0]);
+        await set({ ...right, other: true });
+        equal((await shop.work(next, 1)).length, 9);
+      });
+
     test('holds up a message no longer if its client connects only for moments', async () => {
       const { shop, client } = await stopped();
       await published(shop.boss, 'free', '100');

@@ -53,8 +53,10 @@ export class RightWait extends Deadline {
   isOver = false;
   readonly #session: Waiter;
   readonly #sinceMs: number;
-  /** The queue's `added` when the wait began. Each later message was allowed when it came. */
+  /** The queue's `added` when the wait began. */
   readonly #addedBefore: number;
+  /** The queue's `added` at the last review. Each later message was allowed when it came. */
+  #addedAtReview: number;
   /** The number of the session's withdrawn filters at the last review before the wait was over. */
   #withdrawnFilters = 0;
   #heldUpSinceMs = Number.POSITIVE_INFINITY;
@@ -62,8 +64,8 @@ export class RightWait extends Deadline {
   #isMet = false;
   /** The messages in flight wait for their resend, so they may be held up too. */
   #isResending = false;
-  /** What the last search for allowed messages has assumed, and whether it has found one. */
-  #search = { key: '', isFound: false };
+  /** What the last search for an allowed message has assumed, and the topic that it has found. */
+  #search = { key: '', isRunning: false, topic: '' };
 
   constructor(session: Waiter) {
     super();
@@ -71,6 +73,7 @@ export class RightWait extends Deadline {
     this.#session = session;
     this.#sinceMs = clock.monotonicMs();
     this.#addedBefore = session.queue.added;
+    this.#addedAtReview = session.queue.added;
     sessions.rightWaits.set(session, this);
     wheel.set(this, reviewMs);
   }
@@ -123,31 +126,43 @@ export class RightWait extends Deadline {
     const nowMs = this.#session.context.clock.monotonicMs();
     this.#heldUpSinceMs = this.#holdsUp() ? Math.min(this.#heldUpSinceMs, nowMs) : Infinity;
     this.#withdrawnFilters = this.#session.withdrawn.size;
-    const endMs = this.#sinceMs + rightWaitMsMax;
-    this.isOver = nowMs >= Math.min(endMs, this.#heldUpSinceMs + holdUpMsMax);
+    // A further right may have gone, and then nothing allowed is held up any more.
+    const hasHeldUp = !this.#search.isRunning && nowMs >= this.#heldUpSinceMs + holdUpMsMax;
+    this.isOver = hasHeldUp || nowMs >= this.#sinceMs + rightWaitMsMax;
   }
 
   /** Whether the client would get an allowed message if the queue went on. */
   #holdsUp(): boolean {
     const session = this.#session;
     const { queue, worker, feeds } = session;
-    if (queue.added > this.#addedBefore) return true;
+    const hasGrown = queue.added > this.#addedAtReview;
+    this.#addedAtReview = queue.added;
     // Groups, streams, work queues and retained messages wait outside the queue until it is empty.
     if (worker?.backlogs.values().some(({ messages }) => messages > 0)) return true;
     for (const one of session.subscriptions.values())
       if (!one.isSuspended && (feeds?.of(one) || session.fedTopics(one) !== null)) return true;
-    const key = `${this.#isResending} ${session.withdrawn.size}`;
-    if (key !== this.#search.key) {
-      const search = { key, isFound: false };
+    return this.#hasAllowedMessage() || hasGrown;
+  }
+
+  /** Whether a queued message is allowed now. During a search, the answer of the last review holds. */
+  #hasAllowedMessage(): boolean {
+    const session = this.#session;
+    const last = this.#search;
+    if (last.topic !== '' && session.mayReceive(last)) return true;
+    const key = `${this.#isResending} ${session.withdrawn.size} ${session.queue.added}`;
+    if (!last.isRunning && (key !== last.key || last.topic !== '')) {
+      const search = { key, isRunning: true, topic: '' };
+      const isAllowed = (message: Message): boolean => {
+        if (session.mayReceive(message)) search.topic = message.topic;
+        return search.topic !== '';
+      };
       this.#search = search;
-      queue
-        .some(message => session.mayReceive(message), this.#isResending)
-        .then(
-          isFound => (search.isFound = isFound),
-          // A message has left the queue meanwhile, so the next review searches again.
-          () => (search.key = ''),
-        );
+      void session.queue
+        .some(isAllowed, this.#isResending)
+        // A message has left the queue meanwhile, so the next review searches again.
+        .catch(() => (search.key = ''))
+        .then(() => (search.isRunning = false));
     }
-    return this.#search.isFound;
+    return this.#search.isRunning && this.#heldUpSinceMs < Infinity;
   }
 }
