@@ -5,7 +5,7 @@ import { PacketType, type PublishPacket } from '@godwit/protocol';
 import type { RawClient } from '@godwit/testkit';
 import { numbers, published, textsAt } from '../testing/mesh-clients.ts';
 import { meshWorld } from '../testing/mesh-world.ts';
-import { arrivedAt, subscribe, textOf } from '../testing/test-broker.ts';
+import { arrivedAt, publishOf, subscribe, textOf } from '../testing/test-broker.ts';
 import { sorted, Workshop } from '../testing/workshop.ts';
 
 const filter = '$share/workers/jobs';
@@ -102,3 +102,16 @@ for (const sessionExpiryInterval of [3600, 0]) {
     if (sessionExpiryInterval > 0) deepEqual(sorted([...held, ...done]), numbers(2));
   });
 }
+
+test('a worker that has unsubscribed gets no QoS 0 message from a home that learns of it late', async () => {
+  const shop = await Workshop.open();
+  const worker = await shop.worker('leaving', 'b');
+  await shop.world.clock.advance(100);
+  shop.world.silence('a', 'b');
+  await shop.leave(worker);
+  await worker.expect(PacketType.unsuback);
+  shop.boss.send(publishOf('jobs/any', 'late', { qos: 0 }));
+  await shop.world.clock.advance(100);
+  shop.world.endSilence('a', 'b');
+  deepEqual(await shop.hold(worker), []);
+});
