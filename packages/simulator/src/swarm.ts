@@ -85,6 +85,14 @@ const separateSwitches: readonly string[] = [
 /** What does not apply to a disk that is only a cache of the log servers or of a database. */
 const ownDiskOnly: readonly string[] = ['disk-faults', 'exports', 'autosave'];
 
+/** Features that must meet without faults, which a free draw allows too seldom. */
+const meetings: readonly ReturnType<typeof draw>[] = [
+  { switches: ['reactions', 'steady-homes'], homes: 3 },
+  { switches: ['rights', 'subscribers', 'workers', 'balanced', 'suspensions'], homes: 1 },
+];
+/** Of this many seeds in a row, one has each meeting. */
+const meetingPeriod = 12;
+
 /** Upper bound on the time without faults in which all promises must be fulfilled. */
 const calmSecondsMax = 600;
 
@@ -97,6 +105,11 @@ export function draw(
   givenHomes?: number,
 ): { switches: readonly string[]; homes: number } {
   const random = new SeededRandom((seed * 31 + 5) >>> 0);
+  const meeting = meetings.at(seed % meetingPeriod);
+  if (meeting !== undefined) {
+    const more = ['tuning', 'knobs', 'newest-defaults'].filter(() => random.chance(0.5));
+    return { switches: [...meeting.switches, ...more], homes: givenHomes ?? meeting.homes };
+  }
   const chance = random.pick([0.3, 0.6, 0.9]);
   // One seed in four is a small installation, whose logs are not kept busy by other features.
   if (random.chance(1 / 4)) return drawHouse(random, givenHomes);
