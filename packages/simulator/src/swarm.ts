@@ -54,7 +54,7 @@ export const plainFaults: readonly string[] = [...harshFaults, 'calendar'];
 export const allSwitches: readonly string[] = [
   ...Object.keys(features),
   ...plainFaults,
-  ...['reactions', 'late-clients', 'steady-homes'],
+  ...['reactions', 'late-clients', 'steady-homes', 'lags'],
   ...['exports', 'changes', 'delayed-syncs', 'stored-rights', 'strict-order', 'own-calendars'],
   ...[
     'balanced',
@@ -80,6 +80,7 @@ const separateSwitches: readonly string[] = [
   'newest-defaults',
   'late-clients',
   'steady-homes',
+  'lags',
 ];
 
 /** What does not apply to a disk that is only a cache of the log servers or of a database. */
@@ -87,8 +88,8 @@ const ownDiskOnly: readonly string[] = ['disk-faults', 'exports', 'autosave'];
 
 /** Features that must meet without faults, which a free draw allows too seldom. */
 const meetings: readonly ReturnType<typeof draw>[] = [
-  { switches: ['reactions', 'steady-homes'], homes: 3 },
-  { switches: ['rights', 'subscribers', 'workers', 'balanced', 'suspensions'], homes: 1 },
+  { switches: ['reactions', 'steady-homes', 'lags'], homes: 3 },
+  { switches: ['rights', 'subscribers', 'workers', 'balanced', 'suspensions', 'lags'], homes: 1 },
 ];
 /** Of this many seeds in a row, one has each meeting. */
 const meetingPeriod = 12;

@@ -28,7 +28,10 @@ export class Rights implements Feature {
     this.#stored = world.switches.has('stored-rights') ? new StoredRights(plant) : null;
     const rights = ['subscribe', 'receive', ...(this.#stored ? ['connect' as const] : [])] as const;
     this.actions = [
-      [0.02, () => this.#change(plant.denied ? null : random.pick(rights))],
+      [
+        world.switches.has('lags') ? 0.05 : 0.02,
+        () => this.#change(plant.denied ? null : random.pick(rights)),
+      ],
       ...(this.#stored ? [[1, () => this.#stored!.step()] as const] : []),
     ];
     plant.checks.push((clientId, { number, isSouth }) => {

@@ -23,7 +23,8 @@ function consumer(plant: Plant, clientIds: readonly string[], filter: string): (
   /** The true times at which a subscription was granted and reached all homes. */
   const grantedAtMs: number[] = [];
   // Slow consumers have a backlog when a right goes.
-  const workMs = world.suspends ? plant.random.pick([0, 3000, 20_000]) : 0;
+  const paces = world.switches.has('lags') ? [20_000] : [0, 3000, 20_000];
+  const workMs = world.suspends ? plant.random.pick(paces) : 0;
   for (const clientId of clientIds) {
     plant.addClient({
       clientId,

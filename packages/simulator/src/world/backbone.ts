@@ -38,6 +38,7 @@ export class Backbone {
     random: SeededRandom,
     trace: Trace,
     splits = true,
+    lags = false,
   ) {
     this.map = firstShareMap(homes);
     this.#clock = clock;
@@ -48,7 +49,7 @@ export class Backbone {
       clock,
       random,
       splitChance: random.pick([0, splits ? 0.1 : 0]),
-      delayMsMax: random.pick([0, 2, 20, 100]),
+      delayMsMax: random.pick(lags ? [100] : [0, 2, 20, 100]),
     });
   }
 

@@ -87,14 +87,15 @@ export class World {
     this.switches = switches;
     this.#fault = fault;
     const firstDisk = this.newDisk();
-    const isSmall = random.chance(0.2);
+    const lags = switches.has('lags');
+    const isSmall = random.chance(0.2) && !lags;
     const receiveMaximum = random.pick([5, 100, 1024]);
     this.#outgoingMax = Math.min(20, receiveMaximum);
     const isOlder = !switches.has('newest-defaults');
     this.#settings = {
       limits: {
         receiveMaximum,
-        inflightMax: random.pick([2, 20, 1024]),
+        inflightMax: random.pick(lags ? [2, 4] : [2, 20, 1024]),
         outboundBytesMax: 65_536,
         ...(isSmall && { queueMessagesMax: 3 }),
       },
@@ -119,7 +120,7 @@ export class World {
       clock,
       random: new SeededRandom(random.uint32()),
       splitChance: random.pick([0, 0.3]),
-      delayMsMax: random.pick([0, 5, 40]),
+      delayMsMax: random.pick(lags ? [0] : [0, 5, 40]),
     });
     this.#straight = new MemoryNetwork(clock.defer);
     const length = 7 + Math.floor(homes / 3);
@@ -128,7 +129,14 @@ export class World {
       const names = Array.from({ length: homes }, (_, i) => `${i}`);
       // With alarms, homes exchange figures of the real process, whose lengths differ between runs.
       const splits = !switches.has('alarms');
-      this.backbone = new Backbone(names, clock, new SeededRandom(random.uint32()), trace, splits);
+      this.backbone = new Backbone(
+        names,
+        clock,
+        new SeededRandom(random.uint32()),
+        trace,
+        splits,
+        lags,
+      );
       this.backbone.onChange = () => this.#followMap();
     }
     if (switches.has('takeovers')) {
