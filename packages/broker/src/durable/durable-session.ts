@@ -187,6 +187,8 @@ export class DurableSession implements SessionStore, QueueLedger {
 
   /** Writes the session's mark. @returns its length */
   writeMark(into: Uint8Array): number {
+    // The log may move the mark before the reader exists. The queue knows nothing of its backlog.
+    if (this.reader === null && this.restoredMark) return writeProgress(into, this.restoredMark);
     const inbound = this.#inboundState?.progress ?? noInbound;
     return writeProgress(into, { ...inbound, ...this.consumer.progress() });
   }

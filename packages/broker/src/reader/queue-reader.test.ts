@@ -7,6 +7,8 @@ import { readStreamArchive } from '../archive/stream-archive.ts';
 import { hasExpiringMessage } from '../inspect/has-expiring-message.ts';
 import { allOf } from '../testing/all-of.ts';
 import { type DurableWorld, durableWorld } from '../testing/durable-world.ts';
+import { testBroker } from '../testing/test-broker.ts';
+import type { QueueReader } from './queue-reader.ts';
 import type { Reader } from './reader.ts';
 
 const filters = ['a'];
@@ -137,4 +139,37 @@ test('wrong options and a full disk refuse a new reader', async () => {
     await rejects(broker.readers.set('all', { filters, ...wrong }), RangeError);
   engine.setFull(true);
   await rejects(broker.readers.set('all', { filters }), { code: 'full' });
+});
+
+test('a mark that the log moves during a start keeps the backlog', async t => {
+  const { world } = await behind();
+  const engine = world.engine.crash();
+  const open = engine.streams.open.bind(engine.streams);
+  // The session of the reader is recovered by now, but the reader does not exist yet.
+  t.mock.method(engine.streams, 'open', (...args: Parameters<typeof open>) => {
+    engine.accepts.touch(1);
+    engine.sync();
+    engine.isAutomatic = false;
+    return open(...args);
+  });
+  await testBroker({ engine }, world.clock).settle();
+  const next = engine.crash();
+  next.isAutomatic = true;
+  const { broker } = testBroker({ engine: next }, world.clock);
+  await broker.start();
+  equal(await readAll(world, await broker.readers.set('all', { filters })), '12345678');
+});
+
+test('a mark that is written before the reader has an owner keeps the finished ranges', async () => {
+  const { world, reader } = await behind();
+  const finished = [[3, 4]] as const;
+  Object.assign(reader, { owner: { finished: () => finished } });
+  let run = world;
+  for (const _ of [1, 2]) {
+    run.engine.accepts.touch(1);
+    await run.sync();
+    run = await run.crash();
+  }
+  const restored = (await run.broker.readers.set('all', { filters })) as QueueReader;
+  deepEqual(restored.finishedAtStart, finished);
 });

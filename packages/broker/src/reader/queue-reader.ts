@@ -421,7 +421,9 @@ export class QueueReader implements Reader, Receiver, SessionReader {
 
   progress(): OutboundProgress {
     const doneUpTo = this.#doneUpTo;
-    const done = this.owner?.finished?.() ?? [];
+    // The log may move the mark before the work queue has taken over its reader.
+    const done =
+      this.owner?.finished?.() ?? this.finishedAtStart.filter(([first]) => first > doneUpTo);
     const own = { leads: this.leads.all, readerId: this.clientId };
     return { doneUpTo, sentUpTo: doneUpTo, droppedUpTo: doneUpTo, done, received: [], ...own };
   }
