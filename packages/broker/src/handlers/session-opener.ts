@@ -36,7 +36,7 @@ import {
 import type { ChecksContext, ConnectChecks } from './connect-checks.ts';
 import { refuseAdmission } from './refuse-admission.ts';
 import { whyNoSessionRoom } from './session-room.ts';
-import { tenantAdmits } from './tenant-admission.ts';
+import { joinTenant, tenantAdmits } from './tenant-admission.ts';
 import { welcomeSite } from './welcome-site.ts';
 
 export interface OpenerContext extends ChecksContext {
@@ -112,6 +112,7 @@ export class SessionOpener {
     connection.session = session;
     checks.refreshAttributes(session);
     const isChanged = this.#update(session, connection, checks, expirySeconds);
+    if (session.tenant !== undefined) joinTenant(connection, session.tenant, isFirst);
     if (packet.will !== undefined && !checks.dropsWill)
       this.#keepWill(connection, packet.will, admission, checks);
     // 3.1 has no Session Present
@@ -179,7 +180,6 @@ export class SessionOpener {
     sessions.give(session, owner);
     sessions.mount(session, connection.mountPoint);
     sessions.place(session, realm === session.mountPoint ? session.mountPoint : realm);
-    session.tenant?.countConnect();
     connection.applyLimits();
     session.expirySeconds = expirySeconds;
     return isChanged;

@@ -1,4 +1,4 @@
-/** Checks an authenticated client against the limits that it shares with its tenant, and counts its end. */
+/** Checks an authenticated client against the limits that it shares with its tenant, and counts its start and end. */
 
 import { ReasonCode } from '@godwit/protocol';
 import type { Connection } from '../connection/connection.ts';
@@ -10,6 +10,8 @@ import type { Tenant } from '../tenants/tenant.ts';
 import { tickMs } from '../time/timer-wheel.ts';
 
 const lockedOut = 'the tenant is locked out by its connectionsMax';
+/** The connections of web pages. A closed browser tab sends no DISCONNECT, but is no lost device. */
+const pages = new WeakSet<Connection>();
 
 /**
  * Whether the client's tenant has room for it. If not, the client is refused.
@@ -34,19 +36,31 @@ export function tenantAdmits(connection: Connection, session: Session | undefine
   return false;
 }
 
+/**
+ * Adds an accepted connection to its tenant's count.
+ * @param isNew the client had no session
+ */
+export function joinTenant(connection: Connection, tenant: Tenant, isNew: boolean): void {
+  const { isWebSocket, session, client } = connection;
+  const isPage = isWebSocket && session!.expirySeconds === 0;
+  tenant.countConnect();
+  tenant.missing.onConnect(client.clientId, isNew && !isPage);
+  if (!isPage) return;
+  pages.add(connection);
+  tenant.missing.pages += 1;
+}
+
 /** Takes a connection that has ended off its tenant's count. */
 export function leaveTenant(connection: Connection, tenant: Tenant, reason: LeaveReason): void {
-  const { context, acceptedMs, lastSeenTick, session } = connection;
+  const { context, acceptedMs, lastSeenTick, client } = connection;
   const nowMs = context.clock.monotonicMs();
   // A device that falls asleep without a DISCONNECT stays connected until its keep alive ends.
   const silentMs = reason === 'keep_alive' ? (context.wheel.awakeTick - lastSeenTick) * tickMs : 0;
-  if (nowMs - silentMs - acceptedMs >= steadyMs && reason !== 'taken_over') {
-    // A closed browser tab sends no DISCONNECT either.
-    const isPage = connection.isWebSocket && session!.expirySeconds === 0;
-    const isLost = reason === 'keep_alive' || reason === 'connection_lost';
-    if (isLost && !isPage) tenant.missing.onLost(tenant.connections, nowMs);
-    else tenant.missing.onLeft();
-  }
+  const wasSteady = nowMs - silentMs - acceptedMs >= steadyMs;
+  const isLost = wasSteady && (reason === 'keep_alive' || reason === 'connection_lost');
+  if (pages.has(connection)) tenant.missing.pages -= 1;
+  else if (isLost) tenant.missing.onLost(client.clientId, tenant.connections, nowMs);
+  else if (reason !== 'taken_over') tenant.missing.onLeft(client.clientId);
   tenant.connections -= 1;
 }
 

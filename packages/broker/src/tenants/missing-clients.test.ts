@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import { PacketType } from '@godwit/protocol';
 import type { RawClient } from '@godwit/testkit';
 import { numbers } from '../testing/mesh-clients.ts';
-import { TenantWorld } from '../testing/tenant-world.ts';
+import { lasting, TenantWorld } from '../testing/tenant-world.ts';
 import { publishOf } from '../testing/test-broker.ts';
 
 const missing = (world: TenantWorld): number => world.first.tenants.states(['t/a/'])[0].missing;
@@ -50,6 +50,73 @@ test('a few lost clients are forgotten, and those that leave in order are not mi
   equal(missing(world), 1);
   await world.clock.advance(600_000);
   equal(missing(world), 0);
+});
+
+/** Connects clients of the tenant, and lets them become steady. */
+async function steady(world: TenantWorld, ids: readonly string[], connect = {}) {
+  const clients = await Promise.all(ids.map(id => world.join('a', id, connect)));
+  await world.clock.advance(60_000);
+  return clients;
+}
+
+async function endAll(world: TenantWorld, clients: RawClient[], how: keyof typeof ends) {
+  for (const client of clients) ends[how](client);
+  await world.clock.advance(1000);
+}
+
+const named = (prefix: string, count: number) => numbers(count).map(at => prefix + at);
+
+for (const [form, prefix, sameForm] of [
+  ['fixed', 'fridge-', 0],
+  ['made-up', 'mqttjs_00c0ffe', 3],
+] as const) {
+  test(`visitors do not end an outage of devices with ${form} identifiers`, async () => {
+    const world = await TenantWorld.start();
+    await endAll(world, await steady(world, named(prefix, 8)), 'break their connections');
+    for (const [ids, standIns] of [
+      [named('staff-', 12), 0],
+      [named('mqttjs_1111111', 3), sameForm],
+    ] as const) {
+      const visitors = await steady(world, ids);
+      equal(missing(world), 8 - standIns);
+      await endAll(world, visitors, 'say goodbye');
+      equal(missing(world), 8);
+    }
+    await steady(world, named(prefix, 3));
+    equal(missing(world), 5);
+  });
+}
+
+test('devices that return under made-up identifiers count once, however often they do', async () => {
+  const world = await TenantWorld.start();
+  const online = await steady(world, ['auto-ffff'], lasting);
+  for (const round of ['aaaa', 'bbbb', 'cccc']) {
+    const devices = await steady(world, named(`auto-${round}`, 4));
+    equal(missing(world), 0);
+    await endAll(world, devices, 'break their connections');
+    equal(missing(world), 4);
+  }
+  await endAll(world, online, 'say goodbye');
+  await steady(world, ['auto-ffff'], lasting);
+  equal(missing(world), 4, 'a client that has a session is no stand-in');
+});
+
+test('a retired device stops counting when its session is ended, or after a day', async () => {
+  const world = await TenantWorld.start();
+  await endAll(world, await steady(world, numbers(8), lasting), 'break their connections');
+  for (const id of numbers(3)) world.first.endSession(id);
+  equal(missing(world), 5);
+  await world.clock.advance(86_000_000);
+  equal(missing(world), 5);
+  await world.clock.advance(400_000);
+  equal(missing(world), 0);
+});
+
+test('a tenant misses no more devices than it had connected at once', async () => {
+  const world = await TenantWorld.start();
+  for (const prefix of ['x', 'y', 'z'])
+    await endAll(world, await steady(world, named(prefix, 4)), 'break their connections');
+  equal(missing(world), 4);
 });
 
 for (const publishRatePolicy of ['delay', 'refuse'] as const) {

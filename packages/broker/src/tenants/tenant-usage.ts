@@ -41,5 +41,6 @@ export interface TenantState {
   readonly isSlowed: boolean;
   /** The clients that have lost a steady connection, and are not back. */
   readonly missing: number;
+  /** The connections of its devices, without those of web pages. */
   readonly connections: number;
 }
