@@ -48,6 +48,8 @@ export interface MeAnswer {
   readonly scopes: readonly Scope[];
   /** The only tenant that the caller may read; absent if it may read all. */
   readonly mountPoint?: string | undefined;
+  /** The listeners' mount points, with `+` for each variable. Only a reader of all tenants gets them. */
+  readonly mountPoints?: readonly string[] | undefined;
   /** Null if there is no expiry. */
   readonly expiresAt: string | null;
   readonly clientIdPrefix: string;
@@ -100,6 +102,8 @@ export interface LimitAnswer extends ConfigValue, LimitUse {
 }
 
 export interface ClientLimitAnswer extends ClientLimitRule {
+  /** The only tenant in which the rule applies; '' for the clients without one. */
+  readonly mountPoint?: string | undefined;
   /** Whether the limits survive a reload and a restart. */
   readonly stored?: boolean;
 }

@@ -2,7 +2,7 @@
  * Keeps a home's bans, users and run-time settings equal to the first home's. It asks every two
  * seconds, and at once when the first home reports a change.
  */
-import type { BanRequest } from '@godwit/broker';
+import { type BanRequest, qualifiedName } from '@godwit/broker';
 import type { Timer } from '@godwit/runtime';
 import { BoundedMap } from '@godwit/runtime/internal';
 import type { AdminSystem } from '../admin-system.ts';
@@ -36,7 +36,7 @@ export class Follower {
   readonly #source: Source;
   readonly #firstCopy: FirstCopy;
   readonly #started = Promise.withResolvers<void>();
-  /** Connections that recent bans have ended, by kind and value. */
+  /** Connections that recent bans have ended, by kind and qualified name. */
   readonly #banCounts = new BoundedMap<string, number>(banCountsMax);
   #position: ChangeLogPosition | null = null;
   #tableCount = 0;
@@ -75,9 +75,10 @@ export class Follower {
   }
 
   /** Returns and forgets the number of connections that a copied ban has ended. */
-  takeBanCount({ kind, value }: BanRequest): number {
-    const count = this.#banCounts.get(kind + value) ?? 0;
-    this.#banCounts.delete(kind + value);
+  takeBanCount({ kind, value, mountPoint }: BanRequest): number {
+    const key = kind + qualifiedName(value, mountPoint);
+    const count = this.#banCounts.get(key) ?? 0;
+    this.#banCounts.delete(key);
     return count;
   }
 

@@ -1,12 +1,13 @@
 /** Routes that find and contain trouble: busy clients and their limits, certificates. */
 
 import { isDeepStrictEqual } from 'node:util';
-import type { ClientLimitRule } from '@godwit/broker';
+import { type ClientLimitRule, qualifiedName } from '@godwit/broker';
 import {
   clientLimitFault,
   clientLimitKinds,
   clientLimitNames,
   clientLimitRanges,
+  splitName,
   tenantOnlyLimitNames,
   trafficCounters,
 } from '@godwit/broker/internal';
@@ -17,7 +18,7 @@ import { certificateState, certificateStates } from '../certificates.ts';
 import { Problem } from '../http/problem.ts';
 import { route } from '../http/route.ts';
 import type { SettingName } from '../setting-store.ts';
-import { mountPoint, tenantQuery } from './fields/tenant-field.ts';
+import { checkTenant, mountPoint, tenantQuery } from './fields/tenant-field.ts';
 import { home } from './home-field.ts';
 import { pageQuery } from './paging.ts';
 import { changeSettings } from './settings/setting-routes.ts';
@@ -34,6 +35,9 @@ const counts = z.object(shapeOf(trafficCounters, () => z.number()));
 const rule = z.strictObject({
   kind: z.enum(clientLimitKinds),
   value: name.min(1).describe('A client identifier, a user name, a group or a mount point.'),
+  mountPoint: mountPoint.describe(
+    'The only tenant in which a name has these limits; empty for the clients without one. Absent: all tenants.',
+  ),
   stored: z.boolean().optional().describe('Without it, a change lasts until a reload or restart.'),
   ...shapeOf(clientLimitNames, key =>
     z
@@ -94,7 +98,13 @@ export const diagnosisRoutes = [
     run: (_, { broker, settings }) => ({
       items: broker.clientLimits.map((one): ClientLimitAnswer => {
         const isStored = isDeepStrictEqual(settings?.get(settingOf(one))?.document, { ...one });
-        return isStored ? { ...one, stored: true } : one;
+        const [value, tenant] = splitName(one.value);
+        return {
+          ...one,
+          value,
+          ...(tenant !== undefined && { mountPoint: tenant }),
+          ...(isStored && { stored: true }),
+        };
       }),
     }),
   }),
@@ -106,11 +116,18 @@ export const diagnosisRoutes = [
     body: rule,
     async run(input, system) {
       const { broker } = system;
-      const { stored, ...body } = input.body;
+      const { stored, mountPoint: tenant, ...given } = input.body;
       input.note(input.body);
+      if (tenant !== undefined && given.kind === 'mountPoint')
+        throw new Problem(
+          400,
+          'mountPoint is not for the kind "mountPoint", whose value names the tenant',
+        );
+      const body = { ...given, value: qualifiedName(given.value, tenant) };
       const before =
         broker.clientLimits.find(one => one.kind === body.kind && one.value === body.value) ?? null;
       const hasLimits = clientLimitNames.some(key => key in body);
+      if (hasLimits) checkTenant(tenant, system);
       const fault = hasLimits && clientLimitFault(body, broker.tenants.mountPoints);
       if (fault) throw Problem.invalid(`${fault.field} ${fault.message}`, [fault]);
       if (stored) {

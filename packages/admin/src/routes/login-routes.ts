@@ -12,6 +12,11 @@ const me = z.object({
   name: z.string(),
   scopes: z.array(z.enum(scopes)).describe('What the caller may do.'),
   mountPoint: z.string().optional().describe('The only tenant that the caller may read.'),
+  mountPoints: (z.array(z.string()) as z.ZodType<readonly string[]>)
+    .optional()
+    .describe(
+      'For a reader of all tenants: the listeners’ mount points, with `+` for each variable.',
+    ),
   expiresAt: z.iso.datetime().nullable().describe('Null: never.'),
   isProxied: z.boolean().optional().describe('True if a proxy has signed the caller in.'),
   clientIdPrefix: z
@@ -85,6 +90,10 @@ export const loginRoutes = [
     scope: 'known',
     isForTenants: true,
     answer: me,
-    run: ({ caller }) => described(caller),
+    run({ caller }, { broker }) {
+      const { mountPoints } = broker.tenants;
+      const readsAll = caller.mountPoint === undefined && caller.scopes.includes('read');
+      return { ...described(caller), ...(readsAll && mountPoints.length > 0 && { mountPoints }) };
+    },
   }),
 ];

@@ -95,7 +95,9 @@ function valueLine({ label, before, after }: ValueChange): string {
 function changeText({ kind, name, before, after }: AuditChange): string {
   const isAboutClients = kind === 'bans' || kind === 'client-limits';
   const shown = isAboutClients
-    ? name.replace(/^(\w+):/, (_, target) => `${targets[target] ?? target} `)
+    ? name
+        .replace(/^(\w+):/, (_, target) => `${targets[target] ?? target} `)
+        .replace(/\0(.*)/s, (_, tenant) => (tenant ? ` in ${tenant}` : ' outside the tenants'))
     : name;
   if (kind === 'bans') return `${after === null ? 'lifted the ban of' : 'banned'} ${shown}`;
   const thing = `${nouns[kind] ?? kind} ${shown}`;
@@ -128,9 +130,11 @@ function valuesOf({ kind, before, after }: AuditChange): ValueChange[] {
   const [old, now] = [fieldsOf(before), fieldsOf(after)];
   const hasRules = kind === 'users' || kind === 'rule-sets';
   // The sentence itself says these.
-  const said = { users: ['disabled'], bans: ['kind', 'value'], 'client-limits': ['kind', 'value'] }[
-    kind
-  ];
+  const said = {
+    users: ['disabled'],
+    bans: ['kind', 'value', 'mountPoint'],
+    'client-limits': ['kind', 'value'],
+  }[kind];
   return [...new Set([...Object.keys(old), ...Object.keys(now)])].flatMap(key => {
     if (said?.includes(key) && (key !== 'disabled' || (before && after))) return [];
     if (hasRules && key === 'rules') return ruleChanges(old.rules ?? [], now.rules ?? []);

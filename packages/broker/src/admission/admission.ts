@@ -129,7 +129,7 @@ export class Admission {
     // Authentication may have changed the user name.
     const isUserBanned =
       client.username !== undefined && this.bans.hasName('username', client.username);
-    if (isUserBanned || this.bans.hasInTenant(client)) {
+    if (isUserBanned || this.bans.inTenant(client) !== undefined) {
       metrics.connectsRefusedBanned += 1;
       return ReasonCode.banned;
     }
@@ -209,13 +209,8 @@ export class Admission {
     if (this.bans.isFull) return true;
     const reason = `connected ${connects.count} times in ${flappingWindowSeconds} s`;
     const mountPoint = tenants.exist ? (client.mountPoint ?? '') : undefined;
-    const ban = {
-      kind: 'clientId',
-      value: client.clientId,
-      seconds: flappingBanSeconds,
-      reason,
-    } as const;
-    this.bans.add(ban, mountPoint);
+    const seconds = flappingBanSeconds;
+    this.bans.add({ kind: 'clientId', value: client.clientId, seconds, reason, mountPoint });
     connects.count = 0;
     return true;
   }

@@ -2,11 +2,14 @@
  * Temporary and permanent bans of client identifiers, user names, addresses and networks. All bans
  * are in memory, where the cost of a lookup does not grow with their number. Bans that survive a
  * restart are also in a table of the engine.
+ *
+ * A ban in one tenant is stored, and copied to other homes, with a qualified name as its value.
+ * Older versions ignore a field `mountPoint`, and would ban the name in all tenants.
  */
 
 import type { Table } from '@godwit/storage';
 import type { ClientInfo } from '../hooks/hook-types.ts';
-import { exactName, qualifiedName } from '../shares/qualified-name.ts';
+import { isOfTenant, qualifiedName, splitName } from '../shares/qualified-name.ts';
 import type { SteadyClock } from '../time/steady-clock.ts';
 import { liesIn, networkKey, parseAddress, parseNetwork } from './ip-network.ts';
 
@@ -22,6 +25,11 @@ export interface BanRequest {
   readonly seconds?: number | undefined;
   /** A note for operators. Clients never see it. */
   readonly reason?: string | undefined;
+  /**
+   * Confines the ban of a name to the tenant with this mount point; '' is for the clients without one.
+   * Such a ban is checked after the login. Lift it under its `qualifiedName`. Default: all tenants.
+   */
+  readonly mountPoint?: string | undefined;
 }
 
 export interface Ban {
@@ -30,7 +38,7 @@ export interface Ban {
   /** The end of the ban in wall time; null for a permanent ban. */
   readonly expiresAtMs: number | null;
   readonly reason: string;
-  /** A ban for flapping holds only behind this mount point, or with '' only behind none. */
+  /** The ban holds only behind this mount point, or with '' only behind none. */
   readonly mountPoint?: string;
 }
 
@@ -63,12 +71,11 @@ export class Bans {
 
   readonly stored: StoredBans = {
     keys: () => this.#stored,
-    has: ({ kind, value, mountPoint }) =>
-      mountPoint === undefined && this.#stored.has(keyOf(kind, value)),
+    has: ban => this.#stored.has(keyOf(ban)),
     read: key => {
       const nowMs = this.#clock.steadyMs();
       if (!this.#stored.has(key) || !this.#isInForce(key)) return null;
-      const { expiresAtMs, ...ban } = this.#bans.get(key)!;
+      const { expiresAtMs, ...ban } = qualified(this.#bans.get(key)!);
       return expiresAtMs === null ? ban : { ...ban, seconds: (expiresAtMs - nowMs) / 1000 };
     },
     watch: listener => void this.#watchers.push(listener),
@@ -85,11 +92,11 @@ export class Bans {
   }
 
   /**
-   * Adds a ban, or replaces the ban with the same kind and value.
-   * @param mountPoint confines the ban to one tenant
+   * Adds a ban, or replaces the ban with the same kind, value and tenant.
    * @throws RangeError if a field is out of range or the list is full
    */
-  add({ kind, value, seconds, reason = '' }: BanRequest, mountPoint?: string): Ban {
+  add(request: BanRequest): Ban {
+    const { kind, value, seconds, reason = '', mountPoint } = unqualified(request);
     if (!banKinds.includes(kind)) throw new RangeError(`kind: expected ${banKinds.join(' or ')}`);
     if (typeof value !== 'string' || value === '' || value.length > valueLengthMax) {
       throw new RangeError(`value: expected 1 to ${valueLengthMax} characters`);
@@ -100,7 +107,10 @@ export class Bans {
     if (reason.length > reasonLengthMax) {
       throw new RangeError(`reason: expected at most ${reasonLengthMax} characters`);
     }
-    const key = qualifiedName(keyOf(kind, value), mountPoint);
+    if (kind === 'address' && mountPoint !== undefined) {
+      throw new RangeError('mountPoint: an address is banned before the login, so in all tenants');
+    }
+    const key = keyOf({ kind, value, mountPoint });
     void this.#remove(key);
     if (this.isFull) throw new RangeError(`there are ${this.#max} bans already`);
     const expiresAtMs = seconds === undefined ? null : this.#clock.steadyMs() + seconds * 1000;
@@ -116,12 +126,12 @@ export class Bans {
   }
 
   /** Stores a ban if there is an engine. Rejects with `EngineError`. */
-  async store({ kind, value, expiresAtMs, reason }: Ban): Promise<void> {
-    const key = keyOf(kind, value);
+  async store(ban: Ban): Promise<void> {
+    const key = keyOf(ban);
     this.#stored.add(key);
     for (const watcher of this.#watchers) watcher(key);
     if (this.#table === null) return;
-    const record = JSON.stringify({ kind, value, expiresAtMs, reason });
+    const record = JSON.stringify(qualified(ban));
     await this.#table.put(key, new TextEncoder().encode(record));
   }
 
@@ -136,7 +146,7 @@ export class Bans {
     }
     const over: string[] = [];
     for await (const { key, bytes } of this.#table?.load() ?? []) {
-      const ban = JSON.parse(new TextDecoder().decode(bytes)) as Ban;
+      const ban = unqualified(JSON.parse(new TextDecoder().decode(bytes)) as Ban);
       if (this.#isOver(ban)) over.push(key);
       else if (!this.#bans.has(key)) {
         this.#stored.add(key);
@@ -151,10 +161,15 @@ export class Bans {
     return this.#bans.size >= this.#max;
   }
 
-  /** Lifts a ban in all tenants, and resolves once that is durable. @returns false if there is no such ban */
+  /**
+   * Lifts a ban, and resolves once that is durable. A plain name also lifts the name's bans for
+   * flapping in all tenants, but not the stored ban of a tenant, which needs its qualified name.
+   * @returns false if there is no such ban
+   */
   async remove(kind: BanKind, value: string): Promise<boolean> {
-    const key = keyOf(kind, value);
-    const keys = [...this.#bans.keys().filter(one => one.startsWith(`${key}\0`)), key];
+    const key = keyOf({ kind, value });
+    const ofTenants = this.#bans.keys().filter(one => one.startsWith(`${key}\0`));
+    const keys = [...ofTenants.filter(one => !this.#stored.has(one)), key];
     const isThere = keys.some(one => this.#bans.has(one));
     for (const one of keys) await this.#remove(one);
     return isThere;
@@ -170,9 +185,12 @@ export class Bans {
     return this.#bans.size > 0 && this.#isInForce(`${kind} ${value}`);
   }
 
-  /** Whether a client's identifier is banned in its tenant alone. */
-  hasInTenant(client: ClientInfo): boolean {
-    return this.hasName('clientId', exactName(client));
+  /** The ban of a client's identifier or user name that holds in its tenant alone. */
+  inTenant(client: ClientInfo): Ban | undefined {
+    if (this.#bans.size === 0) return undefined;
+    return this.#bans.get(
+      nameKeys(client, client.mountPoint ?? '').find(key => this.#isInForce(key))!,
+    );
   }
 
   /** Whether an address, or a network that it lies in, is banned. */
@@ -190,13 +208,9 @@ export class Bans {
     return this.#clientKeys(client).some(key => this.#bans.get(key)?.expiresAtMs === null);
   }
 
-  #clientKeys({
-    clientId,
-    username = '',
-    remoteAddress,
-    claimedAddress = '',
-  }: ClientInfo): string[] {
-    const names = [keyOf('clientId', clientId), keyOf('username', username)];
+  #clientKeys(client: ClientInfo): string[] {
+    const { remoteAddress, claimedAddress = '', mountPoint = '' } = client;
+    const names = [...nameKeys(client), ...nameKeys(client, mountPoint)];
     if (this.#prefixes.size === 0) return names;
     return names.concat(this.#networkKeys(remoteAddress), this.#networkKeys(claimedAddress));
   }
@@ -259,8 +273,12 @@ export class Bans {
  * Returns a function that tests whether the ban applies to a client.
  * @throws RangeError for an invalid address
  */
-export function banMatcher({ kind, value }: BanRequest | Ban): (client: ClientInfo) => boolean {
-  if (kind !== 'address') return client => client[kind] === value;
+export function banMatcher({
+  kind,
+  value,
+  mountPoint,
+}: BanRequest | Ban): (client: ClientInfo) => boolean {
+  if (kind !== 'address') return client => client[kind] === value && isOfTenant(client, mountPoint);
   const network = parseNetwork(value);
   // Comparing the whole bytes of an IPv4 network as text rules out most clients without parsing.
   const start = network.bits === 32 ? value.split(/[./]/, network.prefix >> 3).join('.') : '';
@@ -270,6 +288,24 @@ export function banMatcher({ kind, value }: BanRequest | Ban): (client: ClientIn
 }
 
 /** @throws RangeError for an invalid address */
-function keyOf(kind: BanKind, value: string): string {
-  return `${kind} ${kind === 'address' ? parseNetwork(value).key : value}`;
+function keyOf({ kind, value, mountPoint }: BanRequest): string {
+  return `${kind} ${kind === 'address' ? parseNetwork(value).key : qualifiedName(value, mountPoint)}`;
+}
+
+/** The keys under which a client's identifier and user name are banned in one tenant, or in all. */
+function nameKeys({ clientId, username = '' }: ClientInfo, mountPoint?: string): string[] {
+  return [`clientId ${clientId}`, `username ${username}`].map(key =>
+    qualifiedName(key, mountPoint),
+  );
+}
+
+/** Moves a ban's mount point into its value. */
+function qualified({ mountPoint, ...ban }: Ban): Ban {
+  return { ...ban, value: qualifiedName(ban.value, mountPoint) };
+}
+
+/** Moves the mount point out of a value that is a qualified name. */
+function unqualified<T extends BanRequest>(ban: T): T {
+  const [value, mountPoint] = typeof ban.value === 'string' ? splitName(ban.value) : [];
+  return mountPoint === undefined ? ban : { ...ban, value, mountPoint };
 }

@@ -74,11 +74,13 @@ export class ClientControl {
     const { sessions, presence } = this.#context;
     const session = sessions.named(clientId);
     if (session === undefined) return false;
+    const { tenant } = session;
     const client = { clientId: session.clientId, mountPoint: session.mountPoint };
     this.disconnect(exactName(client), options);
     // The disconnect may already have ended the session.
     if (sessions.get(session.key) === session) sessions.end(session);
     presence?.forgetClient(client);
+    tenant?.missing.forget(client.clientId);
     return true;
   }
 
@@ -112,7 +114,7 @@ export class ClientControl {
     const { bans } = this.#context.admission;
     const ban = bans.add(request);
     const stored = isStored ? bans.store(ban) : undefined;
-    const ended = this.#disconnectAll(banMatcher(request));
+    const ended = this.#disconnectAll(banMatcher(ban));
     await stored;
     return ended;
   }
@@ -132,11 +134,11 @@ export class ClientControl {
   }
 
   discardWills(isMeant: (client: ClientInfo) => boolean): void {
-    for (const { will } of this.#context.sessions.values()) {
+    for (const { will, mountPoint } of this.#context.sessions.values()) {
       if (will === null) continue;
-      // A will that was restored after a restart knows its user only as its owner.
+      // A will that was restored after a restart knows its user only as its owner, and no tenant.
       const { client, owner } = will;
-      if (isMeant({ ...client, username: owner ?? client.username })) will.discard();
+      if (isMeant({ mountPoint, ...client, username: owner ?? client.username })) will.discard();
     }
   }
 

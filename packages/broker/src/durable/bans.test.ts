@@ -24,6 +24,21 @@ suite('bans after a crash', () => {
     deepEqual(last.broker.bans, [before[0]]);
   });
 
+  test("a tenant's ban is stored and copied in a form that version 0.8.0 cannot widen", async () => {
+    const world = await durableWorld({}, true);
+    await world.broker.ban({ kind: 'clientId', value: 'box', mountPoint: 't/a/' });
+    const [key, copy] = [
+      'clientId box\0t/a/',
+      { kind: 'clientId', value: 'box\0t/a/', reason: '' },
+    ];
+    deepEqual(world.broker.inspector.storedBans.read(key), copy);
+    const record = new TextDecoder().decode(world.engine.bans.values.get(key));
+    deepEqual(JSON.parse(record), { ...copy, expiresAtMs: null });
+    const next = await world.crash();
+    deepEqual(next.broker.bans, world.broker.bans);
+    equal((await next.client().connect({ clientId: 'box' })).reasonCode, 0);
+  });
+
   test('those of the options are not stored, and stay as they say', async () => {
     const bans = [{ kind: 'clientId', value: 'bad', reason: 'configured' }] as const;
     const world = await durableWorld({ bans }, true);

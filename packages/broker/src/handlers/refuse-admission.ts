@@ -38,5 +38,8 @@ function banDetail({ client }: Connection, bans: Bans): string {
   if (username !== undefined && bans.hasName('username', username)) return 'its user is banned';
   if (bans.hasAddress(remoteAddress) || bans.hasAddress(claimedAddress))
     return 'its address is banned';
+  const ban = bans.inTenant(client);
+  if (ban !== undefined && bans.stored.has(ban))
+    return `its ${ban.kind === 'username' ? 'user' : 'client identifier'} is banned in its tenant`;
   return 'it connects more often than limits.flappingConnectsMax allows';
 }

@@ -1,4 +1,5 @@
 /** Limits for single clients, users, groups and tenants. They override the limits of the broker. */
+import { qualifiedName } from '../shares/qualified-name.ts';
 import { checkLimit, type Limits, limitRanges } from './limits.ts';
 
 export const clientLimitNames = [
@@ -39,6 +40,7 @@ export type ClientLimits = Partial<Pick<Limits, ClientLimitName>>;
  */
 export interface ClientLimitRule extends ClientLimits {
   readonly kind: (typeof clientLimitKinds)[number];
+  /** A `qualifiedName` confines the rule to one tenant, where it overrides the plain name's rule. */
   readonly value: string;
 }
 
@@ -52,6 +54,7 @@ export interface OwnLimits {
 interface LimitedSession {
   readonly clientId: string;
   readonly owner: string | null;
+  readonly mountPoint?: string | undefined;
   readonly tenant?: { readonly limits: ClientLimits | null } | undefined;
 }
 
@@ -97,12 +100,17 @@ export class ClientLimitTable {
   }
 
   /** @returns null if no rule matches */
-  of({ clientId, owner, tenant }: LimitedSession, groups: readonly string[]): OwnLimits | null {
+  of(
+    { clientId, owner, tenant, mountPoint = '' }: LimitedSession,
+    groups: readonly string[],
+  ): OwnLimits | null {
     if (this.rules.length === 0) return null;
     const keys = groups.map(group => `group ${group}`);
     if (owner !== null) keys.push(`username ${owner}`);
     keys.push(`clientId ${clientId}`);
-    const found = keys.flatMap(key => this.#byName.get(key) ?? []);
+    const found = keys
+      .flatMap(key => [key, qualifiedName(key, mountPoint)])
+      .flatMap(key => this.#byName.get(key) ?? []);
     const inherited = Object.entries(tenant?.limits ?? {}).filter(([name]) => !isShared(name));
     if (inherited.length > 0) found.unshift(Object.fromEntries(inherited));
     return found.length === 0 ? null : { limits: Object.assign({}, ...found), groups };
@@ -138,7 +146,7 @@ export function clientLimitFault(
     field: 'value',
     message: `is ${JSON.stringify(value)}; expected ${text}`,
   });
-  if (/#|\$\{|[^/]\+|\+(?!\/)/.test(value))
+  if (/[#\0]|\$\{|[^/]\+|\+(?!\/)/.test(value))
     return expected('a mount point such as "tenants/acme/", or "tenants/+/" for each tenant');
   if (mountPoints?.some(one => mayBeSameMountPoint(one, value)) ?? true) return null;
   return expected(`the mount point of a listener: ${mountPoints!.join(', ') || 'none has one'}`);

@@ -77,7 +77,7 @@ export type { SchemaConfig };
 export interface Config extends FlowsSettings, StreamDefinitions {
   readonly defaults?: '0.6' | '0.7' | '0.8' | '0.9' | undefined;
   readonly listeners: readonly ListenerConfig[];
-  readonly bans: readonly BanRequest[];
+  readonly bans: readonly Omit<BanRequest, 'mountPoint'>[];
   readonly auth: AuthConfig;
   readonly authenticators: readonly AuthenticatorConfig[];
   readonly acl: AclConfig;

@@ -1,5 +1,5 @@
 /** Routes for temporary and permanent bans. */
-import type { Ban, BanRequest, Broker } from '@godwit/broker';
+import { type Ban, type BanRequest, type Broker, qualifiedName } from '@godwit/broker';
 import { banKinds } from '@godwit/broker/internal';
 import { z } from 'zod';
 import { noteChanges } from '../../audit-entry.ts';
@@ -7,6 +7,7 @@ import type { List } from '../../http/pager.ts';
 import { Problem } from '../../http/problem.ts';
 import { type RouteInput, route } from '../../http/route.ts';
 import { done } from '../done.ts';
+import { checkTenant, mountPoint } from '../fields/tenant-field.ts';
 import { home } from '../home-field.ts';
 import { pageOf, pageQuery } from '../paging.ts';
 
@@ -17,11 +18,14 @@ const banned = {
     .min(1)
     .max(65_535)
     .describe('A client identifier, a user name, or an address or a network as `10.0.0.0/8`.'),
+  mountPoint: mountPoint.describe(
+    'The only tenant in which a name is banned; empty for the clients without one. Absent: all tenants.',
+  ),
 };
 
 export function banList(bans: readonly Ban[], search = ''): List<Ban> {
-  const isWanted = ({ value, reason }: Ban): boolean =>
-    value.includes(search) || reason.includes(search);
+  const isWanted = (ban: Ban): boolean =>
+    [ban.value, ban.reason, ban.mountPoint].some(text => text?.includes(search));
   return { name: 'bans', items: () => bans, isWanted };
 }
 
@@ -33,16 +37,12 @@ export const banRoutes = [
     scope: 'read or access',
     query: z.strictObject({
       ...pageQuery,
-      search: z.string().optional().describe('Part of the value or the reason.'),
+      search: z.string().optional().describe('Part of the value, the reason or the mount point.'),
     }),
     answer: pageOf(
       z.object({
         ...banned,
         home,
-        mountPoint: z
-          .string()
-          .optional()
-          .describe('The only tenant in which a ban for flapping holds.'),
         expiresAtMs: z.int().nullable().describe('Wall time; null: never.'),
         reason: z.string(),
       }),
@@ -72,8 +72,10 @@ export const banRoutes = [
     answer: z.object({
       disconnected: z.int().describe('The connections that the ban has closed.'),
     }),
-    async run({ body, note }, { broker }) {
+    async run({ body, note }, system) {
+      const { broker } = system;
       note(body);
+      checkTenant(body.mountPoint, system);
       return {
         disconnected: await noting(note, broker, body, () => broker.ban(body as BanRequest)),
       };
@@ -82,16 +84,21 @@ export const banRoutes = [
   route({
     method: 'delete',
     path: '/bans',
-    summary: 'Removes a ban.',
+    summary:
+      'Removes a ban. The ban of one tenant needs its `mountPoint`, unless it is for flapping.',
     scope: 'write or access',
     query: z.strictObject(banned),
     async run({ query, note }, { broker }) {
-      if (!(await noting(note, broker, query, () => broker.unban(query.kind, query.value)))) {
-        throw new Problem(
-          404,
-          `there is no such ban: ${query.kind} ${JSON.stringify(query.value)}`,
-        );
-      }
+      const { kind, value } = query;
+      const name = qualifiedName(value, query.mountPoint);
+      if (await noting(note, broker, query, () => broker.unban(kind, name))) return;
+      const other = broker.bans.find(one => one.kind === kind && one.value === value);
+      const where =
+        other?.mountPoint === undefined
+          ? 'for all tenants'
+          : `with the mount point "${other.mountPoint}"`;
+      const hint = other === undefined ? '' : `; there is one ${where}`;
+      throw new Problem(404, `there is no such ban: ${kind} ${JSON.stringify(value)}${hint}`);
     },
   }),
 ];
@@ -100,13 +107,16 @@ export const banRoutes = [
 async function noting<T>(
   note: RouteInput['note'],
   broker: Broker,
-  { kind, value }: Pick<Ban, 'kind' | 'value'>,
+  { kind, value, mountPoint: tenant }: BanRequest,
   change: () => Promise<T>,
 ): Promise<T> {
   const find = (): Ban | null =>
-    broker.bans.find(one => one.kind === kind && one.value === value) ?? null;
+    broker.bans.find(
+      one => one.kind === kind && one.value === value && one.mountPoint === tenant,
+    ) ?? null;
+  const name = `${kind}:${qualifiedName(value, tenant)}`;
   const before = find();
   const result = await done(change());
-  noteChanges(note, [{ kind: 'bans', name: `${kind}:${value}`, before, after: find() }]);
+  noteChanges(note, [{ kind: 'bans', name, before, after: find() }]);
   return result;
 }

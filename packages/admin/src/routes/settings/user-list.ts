@@ -118,7 +118,10 @@ export async function withAccess(
   users: readonly UserInfo[],
 ): Promise<readonly UserAnswer[]> {
   if (rightsOf === undefined) return users;
-  const banned = new Set(broker.bans.flatMap(ban => (ban.kind === 'username' ? ban.value : [])));
+  const bans = Map.groupBy(
+    broker.bans.filter(ban => ban.kind === 'username'),
+    ban => ban.value,
+  );
   const shown: UserAnswer[] = [];
   for (const user of users) {
     const { isRestricted, items, logins } = await rightsOf(loginOf(user));
@@ -136,7 +139,10 @@ export async function withAccess(
     shown.push({
       ...user,
       access: {
-        isBanned: banned.has(user.name),
+        isBanned: (bans.get(user.name) ?? []).some(
+          ({ mountPoint }) =>
+            mountPoint === undefined || broker.tenants.isMember(mountPoint, user.attributes),
+        ),
         isRestricted,
         actions,
         topics,

@@ -159,7 +159,7 @@ export const attributeKeys: Keys<AttributeConfig> = {
   },
 };
 
-export const banKeys: Keys<BanRequest> = {
+export const banKeys: Keys<Omit<BanRequest, 'mountPoint'>> = {
   kind: { type: oneOf(banKinds), isRequired: true, help: 'What is banned.' },
   value: {
     type: text(65_535),
