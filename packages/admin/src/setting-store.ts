@@ -37,6 +37,7 @@ export interface RuleImpact {
   /** The first 100 of those clients. */
   readonly clients: readonly {
     readonly clientId: string;
+    readonly mountPoint?: string | undefined;
     readonly username: string | null;
     readonly isDisconnected: boolean;
     readonly lost: readonly { readonly action: string; readonly topic: string }[];

@@ -29,6 +29,8 @@ export interface AlarmFields {
   readonly user: string;
   /** A client identifier. */
   readonly client: string;
+  /** The mount point of the tenant of `client`, if the alarm also counts the clients of others. */
+  readonly tenant: string;
   /** A configuration key. */
   readonly key: string;
   /** The counter of a limit, which is also the alarm's name. */

@@ -108,7 +108,7 @@ const listQuery = z.strictObject({
       'Part of the client identifier, user name, mount point or last address, ignoring case.',
     ),
   prefix: text.optional().describe('What the client identifier begins with.'),
-  username: text.optional(),
+  username: text.optional().describe('The user of the connection, or of the last one.'),
   address: text.optional().describe('The address of the client, without its port.'),
   attr: z
     .record(z.string(), text)

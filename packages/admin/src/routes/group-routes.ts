@@ -2,6 +2,7 @@
 import { z } from 'zod';
 import { Problem } from '../http/problem.ts';
 import { route } from '../http/route.ts';
+import { mountPoint } from './fields/tenant-field.ts';
 import { home } from './home-field.ts';
 import { pageOf, pageQuery } from './paging.ts';
 
@@ -44,6 +45,7 @@ export const groupRoutes = [
       z.object({
         home,
         clientId: z.string(),
+        mountPoint,
         isConnected: z.boolean(),
         isReady: z.boolean().describe('It can take a message now.'),
         qos: z.int(),

@@ -177,13 +177,17 @@ export const messageRoutes = [
     summary: 'The retained message of a topic.',
     scope: 'read',
     query: topicQuery,
-    answer: full,
+    answer: full.extend({
+      userProperties: z.array(z.array(z.string())).optional().describe('Pairs of name and value.'),
+    }),
     run({ query }, { broker }) {
       const message = broker.inspector.retainedMessage(query.topic);
       if (message === undefined) throw notRetained(query.topic);
+      const { userProperties } = broker.inspector.retainedProperties(query.topic) ?? {};
       return {
         ...summaryOf(message),
         payloadBase64: Buffer.from(message.payload).toString('base64'),
+        userProperties: userProperties?.map(pair => [...pair]),
       };
     },
   }),

@@ -8,7 +8,7 @@ import { certificateState } from '../certificates.ts';
 
 interface End {
   readonly code: Extract<BrokerAlarmCode, `login-${string}`>;
-  readonly who: { readonly user: string } | { readonly client: string };
+  readonly who: { readonly user: string } | { readonly client: string; readonly tenant?: string };
   readonly atMs: number;
 }
 
@@ -80,7 +80,7 @@ export function endsOfUser(
 
 function endsOfClient(client: ClientInfo, nowMs: number): End[] {
   const ends: End[] = [];
-  const who = { client: client.clientId };
+  const who = { client: client.clientId, ...(client.mountPoint && { tenant: client.mountPoint }) };
   const untilMs = oldPasswordUntilMs(client);
   if (untilMs !== undefined) ends.push({ code: 'login-old-password-in-use', who, atMs: untilMs });
   const { validFromMs = 0, expiresAtMs } = client.peerCertificate ?? {};

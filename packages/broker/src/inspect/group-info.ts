@@ -1,6 +1,8 @@
 /** Describes shared subscriptions for the inspector. */
+
 import type { GroupBacklog } from '../groups/group-backlog.ts';
 import type { SharedGroup } from '../routing/shared-group.ts';
+import { tenantOf } from '../shares/qualified-name.ts';
 
 export interface GroupInfo {
   /** The full filter: `$share/name/filter`. */
@@ -36,6 +38,7 @@ export type RightWaitInfo = { readonly messages: number } & (
 
 export interface MemberInfo {
   readonly clientId: string;
+  readonly mountPoint?: string | undefined;
   readonly isConnected: boolean;
   /** The member can take a message now. */
   readonly isReady: boolean;
@@ -73,6 +76,7 @@ export function* membersOf({ members }: SharedGroup): Generator<MemberInfo, void
     const { clientId, isConnected, isReady, load, inflightMessages } = receiver;
     yield {
       clientId,
+      ...tenantOf(receiver),
       isConnected,
       isReady,
       qos,

@@ -32,6 +32,7 @@ export interface SessionFilter {
   readonly mountPoint?: string | undefined;
   /** A substring of the client identifier, the user name, the mount point or the last address, in any case. */
   readonly find?: string | undefined;
+  /** The user of the connection, or of an offline session's last connection. */
   readonly username?: string | undefined;
   /** The client's address, without the port. */
   readonly address?: string | undefined;
@@ -127,6 +128,11 @@ function described(
   };
 }
 
+function userOf(session: Session): string | null | undefined {
+  const peer = connectionOf(session)?.client ?? session.departure;
+  return peer ? peer.username : session.owner;
+}
+
 /** @param text in lower case */
 function mentions(session: Session, text: string): boolean {
   const peer = connectionOf(session)?.client ?? session.departure;
@@ -143,7 +149,7 @@ function mentions(session: Session, text: string): boolean {
 function wanted(filter: SessionFilter): (session: Session) => boolean {
   const { clientIdPrefix = '', search = '', username, address, isConnected, isSlow } = filter;
   const find = filter.find?.toLowerCase() ?? '';
-  const asksConnection = username !== undefined || address !== undefined || isSlow !== undefined;
+  const asksConnection = address !== undefined || isSlow !== undefined;
   return session => {
     const { clientId } = session;
     const connection = connectionOf(session);
@@ -151,11 +157,11 @@ function wanted(filter: SessionFilter): (session: Session) => boolean {
     if (!isOfTenant(session, filter.mountPoint)) return false;
     if (isConnected !== undefined && isConnected !== (connection !== null)) return false;
     if (find !== '' && !mentions(session, find)) return false;
+    if (username !== undefined && userOf(session) !== username) return false;
     if (!asksConnection) return true;
     if (connection === null) return false;
     const { client, outbox } = connection;
     return (
-      (username === undefined || client.username === username) &&
       (address === undefined || client.remoteAddress === address) &&
       (isSlow === undefined || outbox.isFull === isSlow)
     );

@@ -10,6 +10,7 @@ import type { Connection } from '../connection/connection.ts';
 import type { PacketTap } from '../connection/sending-side.ts';
 import { hookClient } from '../hooks/hook-arguments.ts';
 import type { ClientInfo } from '../hooks/hook-types.ts';
+import { hasVariables } from '../routing/mount-point.ts';
 import { packetFields } from './packet-text.ts';
 import type { ObservedConnection, TracedPacket, TracedSubject } from './trace-types.ts';
 
@@ -34,6 +35,8 @@ export class ConnectionTap implements ObservedConnection, PacketTap {
   #bytesToSkip: number;
   /** The Topic Aliases that were set since the tap was attached. */
   readonly #topics: Readonly<Record<Direction, Map<number, string>>>;
+  /** The CONNECT of a client whose tenant is not known yet. */
+  #connect: readonly [TracedSubject, TracedPacket] | null = null;
 
   constructor(connection: Connection, owner: TapOwner) {
     this.#connection = connection;
@@ -87,13 +90,27 @@ export class ConnectionTap implements ObservedConnection, PacketTap {
     const who = packet?.type === PacketType.connect ? packet : client;
     const { clientId, username } = who;
     const topic = packet?.type === PacketType.publish ? this.#topic(direction, packet) : undefined;
-    this.#owner.show({ clientId, username, address, topic }, () => {
+    const mountPoint = hasVariables(this.#connection.mountPoint)
+      ? undefined
+      : this.#connection.mountPoint;
+    const subject = { clientId, username, address, topic, mountPoint };
+    const describe = (): TracedPacket => {
       const fields =
         packet === null
           ? { type: 'undecodable', header, bytes: end - start }
           : { ...packetFields(packet), ...(topic !== undefined && { topic }) };
-      return { clientId, address, direction, packet: fields };
-    });
+      return { clientId, ...(mountPoint && { mountPoint }), address, direction, packet: fields };
+    };
+    if (mountPoint !== undefined) this.#repeatConnect(mountPoint);
+    else if (who === packet) this.#connect = [subject, describe()];
+    this.#owner.show(subject, describe);
+  }
+
+  #repeatConnect(mountPoint: string): void {
+    if (this.#connect === null) return;
+    const [subject, packet] = this.#connect;
+    this.#connect = null;
+    this.#owner.show({ ...subject, mountPoint, isRepeat: true }, () => ({ ...packet, mountPoint }));
   }
 
   #topic(direction: Direction, packet: Packet & { type: typeof PacketType.publish }): string {

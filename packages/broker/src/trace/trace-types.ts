@@ -8,10 +8,16 @@ export interface TracedSubject {
   readonly username: string | undefined;
   readonly address: string;
   readonly topic: string | undefined;
+  /** '' for a client without a tenant; undefined until its login has shown the tenant. */
+  readonly mountPoint: string | undefined;
+  /** The packet is a CONNECT that is shown again, to the traces of the tenant that its login has shown. */
+  readonly isRepeat?: boolean;
 }
 
 export interface TracedPacket {
   readonly clientId: string;
+  /** The mount point of the client's tenant, once that is known. */
+  readonly mountPoint?: string;
   readonly address: string;
   readonly direction: 'received' | 'sent';
   /** The packet's `type` and fields, with secrets hidden and payloads shortened. */

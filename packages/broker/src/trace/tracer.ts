@@ -12,6 +12,8 @@ import type { ObservedConnection, TracedPacket, TracedSubject } from './trace-ty
 /** Selects the packets that meet all given conditions. */
 export interface TraceFilter {
   readonly clientId?: string | undefined;
+  /** The mount point of the tenant; '' selects the clients without one. */
+  readonly mountPoint?: string | undefined;
   readonly username?: string | undefined;
   /** The client's address, without the port. */
   readonly address?: string | undefined;
@@ -140,8 +142,9 @@ export class Tracer {
 }
 
 function matches(filter: TraceFilter, subject: TracedSubject): boolean {
-  const { clientId, username, address, topic } = filter;
+  const { clientId, username, address, topic, mountPoint } = filter;
   return (
+    (mountPoint === undefined ? !subject.isRepeat : mountPoint === subject.mountPoint) &&
     (clientId === undefined || clientId === subject.clientId) &&
     (username === undefined || username === subject.username) &&
     (address === undefined || address === subject.address) &&

@@ -38,8 +38,14 @@ export async function ruleImpact(
     impact.affected += 1;
     impact.disconnected += Number(isDisconnected);
     if (impact.clients.length === clientsMax) continue;
-    const { clientId, username = null } = client;
-    impact.clients.push({ clientId, username, isDisconnected, lost });
+    const { clientId, mountPoint, username = null } = client;
+    impact.clients.push({
+      clientId,
+      ...(mountPoint && { mountPoint }),
+      username,
+      isDisconnected,
+      lost,
+    });
   }
   return impact;
 }

@@ -22,11 +22,19 @@ function observerOf(send: (event: string, data: object) => void): Observer {
     onDisconnect: (client, { reasonCode, byClient }) => {
       send('disconnected', { ...described(client), reasonCode, byClient });
     },
-    onSubscribe: ({ clientId }, filter, qos) => send('subscribed', { clientId, filter, qos }),
-    onUnsubscribe: ({ clientId }, filter) => send('unsubscribed', { clientId, filter }),
+    onSubscribe: ({ clientId, mountPoint }, filter, qos) =>
+      send('subscribed', { clientId, mountPoint, filter, qos }),
+    onUnsubscribe: ({ clientId, mountPoint }, filter) =>
+      send('unsubscribed', { clientId, mountPoint, filter }),
   };
 }
 
-function described({ clientId, protocolVersion, remoteAddress, remotePort }: ClientInfo): object {
-  return { clientId, protocolVersion, remoteAddress, remotePort };
+function described({
+  clientId,
+  mountPoint,
+  protocolVersion,
+  remoteAddress,
+  remotePort,
+}: ClientInfo): object {
+  return { clientId, mountPoint, protocolVersion, remoteAddress, remotePort };
 }

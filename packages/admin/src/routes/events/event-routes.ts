@@ -1,12 +1,13 @@
 /** The contract of the routes that stream server-sent events. `admin-app.ts` serves them. */
 import { z } from 'zod';
+import { mountPoint } from '../fields/tenant-field.ts';
 import { home } from '../home-field.ts';
 import { refusal } from '../refusal-routes.ts';
 import { sample } from '../stats-routes.ts';
 import { traceQuery } from './trace-events.ts';
 
 const noQuery = z.object({});
-const client = z.object({ home, clientId: z.string() });
+const client = z.object({ home, clientId: z.string(), mountPoint });
 const connection = client.extend({
   protocolVersion: z.int().describe('3 for 3.1, 4 for 3.1.1, 5 for 5.0.'),
   remoteAddress: z.string(),
@@ -49,7 +50,7 @@ export const eventRoutes = {
   },
   'get /trace': {
     summary:
-      'Streams the packets that match all of `clientId`, `username`, `address` and `topic`, of which one is required. The audit log records it.',
+      'Streams the packets that match all of `clientId`, `mountPoint`, `username`, `address` and `topic`, of which one is required. The audit log records it.',
     query: traceQuery,
     events: { received: packet, sent: packet, missed },
   },

@@ -5,6 +5,7 @@ import { z } from 'zod';
 import type { AdminSystem } from '../../admin-system.ts';
 import type { EventSource } from '../../http/events.ts';
 import { Problem } from '../../http/problem.ts';
+import { tenantQuery } from '../fields/tenant-field.ts';
 
 const text = z.string().min(1).max(65_535).optional();
 
@@ -16,6 +17,7 @@ export interface TraceQuery extends TraceFilter {
 
 export const traceQuery = z.strictObject({
   clientId: text,
+  ...tenantQuery,
   username: text,
   address: text,
   topic: text.describe('Selects the PUBLISH packets whose topic matches this filter.'),

@@ -12,6 +12,7 @@ import type {
   SettingStore,
   StoredSetting,
 } from '../../setting-store.ts';
+import { mountPoint } from '../fields/tenant-field.ts';
 
 export const ruleSetKind = 'rule-sets';
 
@@ -32,6 +33,7 @@ const impact = z.object({
     .array(
       z.object({
         clientId: z.string(),
+        mountPoint,
         username: z.string().nullable(),
         isDisconnected: z.boolean().describe('Whether it would be disconnected.'),
         lost: z
