@@ -48,6 +48,8 @@ export interface RouteCall {
   readonly query: unknown;
   readonly body: unknown;
   readonly caller: Caller;
+  /** The caller is not confined to a tenant. */
+  readonly readsAllTenants?: boolean;
 }
 
 /** What a home tells the first home each second. */
@@ -118,10 +120,17 @@ export class HomeAdmin {
     this.taps = new EventTaps(system, calls);
     this.routeAt = calls.define(
       'route',
-      async ({ route, ...call }: RouteCall) => {
+      async ({ route, readsAllTenants, ...call }: RouteCall) => {
+        // An older first home does not say whether its caller is confined to the query's tenant.
+        const { mountPoint } = readsAllTenants ? {} : Object(call.query);
+        const caller = { ...call.caller, mountPoint };
         const notes = {};
         // The routes that run on other homes use neither the HTTP request nor other parts.
-        const input = { ...call, note: more => void Object.assign(notes, more) } as RouteInput;
+        const input = {
+          ...call,
+          caller,
+          note: more => void Object.assign(notes, more),
+        } as RouteInput;
         const parts = { pager: this.#pager } as AppParts;
         return { ...(await outcomeOf(() => homeRoute(route)(input, this.system, parts))), notes };
       },

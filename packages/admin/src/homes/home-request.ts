@@ -46,7 +46,7 @@ export class HomeRequest<Query = object, Body = object> {
     const {
       params,
       body,
-      caller: { name, scopes },
+      caller: { name, scopes, mountPoint },
     } = this.input;
     const query = { ...this.input.query, ...changes };
     const outcome = await this.admin.routeAt(home, {
@@ -55,6 +55,7 @@ export class HomeRequest<Query = object, Body = object> {
       query,
       body,
       caller: { name, scopes, login: null },
+      readsAllTenants: mountPoint === undefined,
     });
     this.input.note(outcome.notes);
     return resultOf(outcome);

@@ -21,7 +21,7 @@ import {
 import type { Page, PageQuery } from '../http/pager.ts';
 import type { ApiAnswer } from '../routes/api-contract.ts';
 import { banList } from '../routes/settings/ban-routes.ts';
-import { muteFields } from '../stats/mutes.ts';
+import { causeMute } from '../stats/mutes.ts';
 import { chainedPage } from './chained-page.ts';
 import { firstHome, type HomeAnswer, NoAnswer } from './home-calls.ts';
 import { type AtHome, distinct, type HomeRequest, itemsOf, sumOf } from './home-request.ts';
@@ -134,8 +134,10 @@ export async function refusals(
 type Causes = ApiAnswer<'get /causes'>;
 
 /** Merges the causes of all homes. Each client belongs to one home, so the counts add up. */
-export async function causes(request: HomeRequest<PageQuery>): Promise<Causes> {
-  const { limit } = request.input.query;
+export async function causes(
+  request: HomeRequest<PageQuery & { mountPoint?: string }>,
+): Promise<Causes> {
+  const { limit, mountPoint } = request.input.query;
   const answers = await request.gather(home =>
     request.at<Causes>(home).catch(error => {
       // A home of version 0.6.0 has no such route, and counts as missing.
@@ -144,18 +146,24 @@ export async function causes(request: HomeRequest<PageQuery>): Promise<Causes> {
   );
   const all = itemsOf(answers).sort((a, b) => b.lastAtMs - a.lastAtMs);
   // Only the first home has the mutes.
-  const mutesOf = (id: string) => muteFields(id, request.parts.system);
+  const withMute = (id: string, spreads: readonly Spread[]) => {
+    const spread = spreads.reduce(joinedSpread);
+    return {
+      ...spread,
+      mutedUntilMs: undefined,
+      ...causeMute(id, spread, mountPoint, request.parts.system),
+    };
+  };
   const items = Array.from(
     Map.groupBy(all, one => one.id),
     ([id, [first, ...others]]) => ({
       id,
-      ...others.reduce<Spread>(joinedSpread, first),
+      ...withMute(id, [first, ...others]),
       home: undefined,
       detail: others.every(one => one.detail === first.detail) ? first.detail : '',
       isSolved: first.isSolved && others.every(one => one.isSolved),
       ...(others.some(one => one.isWaiting) && { isWaiting: true }),
       isOver: first.isOver && others.every(one => one.isOver),
-      ...mutesOf(id),
       latest: { ...first.latest, home: first.home },
     }),
   );
@@ -163,7 +171,7 @@ export async function causes(request: HomeRequest<PageQuery>): Promise<Causes> {
   return {
     items: items.slice(0, limit),
     hasMore: items.length > limit || answers.some(({ value }) => value.hasMore),
-    lost: lost.length === 0 ? null : { ...lost.reduce(joinedSpread), ...mutesOf('lost') },
+    lost: lost.length === 0 ? null : withMute('lost', lost),
   };
 }
 

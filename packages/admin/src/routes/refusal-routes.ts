@@ -16,8 +16,9 @@ import { parseTopicFilter, topicMatchesFilter } from '@godwit/protocol';
 import { z } from 'zod';
 import type { AdminSystem } from '../admin-system.ts';
 import type { RefusedAnswer } from '../broker-answers.ts';
+import type { Caller } from '../http/access.ts';
 import { route } from '../http/route.ts';
-import { muteFields } from '../stats/mutes.ts';
+import { causeMute } from '../stats/mutes.ts';
 import { lostConnections } from '../wording/event-text.ts';
 import { topicSearch } from '../wording/search.ts';
 import { muteShape } from './fields/alarm-answer.ts';
@@ -41,6 +42,12 @@ export const refusal = z.object({
   home,
   clientId: z.string(),
   mountPoint,
+  isTenantUnknown: z
+    .boolean()
+    .optional()
+    .describe(
+      'It was refused before its login showed the tenant. A query with `clientId` finds it in each tenant.',
+    ),
   username: z.string().nullable(),
   address: z.string(),
   topic: z.string(),
@@ -121,10 +128,15 @@ export const refusalRoutes = [
       causeId: name.optional().describe('The `id` of an item of `GET /causes`.'),
     }),
     answer: pageOf(refusal),
-    async run({ query }, system) {
+    async run({ query, caller }, system) {
       const { offset, limit, missing, causeId } = query;
       const found = (await recorded(system))
-        .filter(matching(query))
+        .flatMap(one => {
+          if (isOfTenant(one, query.mountPoint)) return one;
+          const mayBeOwn = one.isTenantUnknown && one.clientId === query.clientId;
+          return mayBeOwn ? visibleTo(caller, one, system) : [];
+        })
+        .filter(matching({ ...query, mountPoint: undefined }))
         .filter(one => causeId === undefined || causeIdOf(one) === causeId);
       const end = offset + limit;
       const items: RefusedAnswer[] = [];
@@ -195,9 +207,10 @@ export const refusalRoutes = [
         // record, a large cause may have more clients than it shows.
         const mayLackClients =
           byKind.get(latest.kind)!.length >= entriesMax && entries.length >= entriesMax / 10;
+        const reach = system.broker.refusals.evicted.spreadOf(id, entries, evictedSinceMs);
         items.push({
           id,
-          ...system.broker.refusals.evicted.spreadOf(id, entries, evictedSinceMs),
+          ...reach,
           ...(mayLackClients && { isLowerBound: true }),
           detail: entries.every(one => one.detail === latest.detail) ? latest.detail : '',
           isSolved: await areAllowed(entries.slice(0, recheckedMax), system),
@@ -205,7 +218,7 @@ export const refusalRoutes = [
             isWaiting: true,
           }),
           isOver: entries.slice(0, recheckedMax).every(one => hasConnectedSince(one, system)),
-          ...muteFields(id, system),
+          ...causeMute(id, reach, query.mountPoint, system),
           latest: await shown(latest, system, true),
         });
       }
@@ -213,7 +226,7 @@ export const refusalRoutes = [
       return {
         items,
         hasMore: groups.size > limit,
-        lost: lost && { ...lost, ...muteFields('lost', system) },
+        lost: lost && { ...lost, ...causeMute('lost', lost, query.mountPoint, system) },
       };
     },
   }),
@@ -239,6 +252,29 @@ function matching({
     (clientId === undefined || standsFor(one.clientId, clientId)) &&
     (topic === undefined || isAbout(one, topic)) &&
     searches.every(has => textsOf(one).some(has));
+}
+
+/**
+ * A refusal of an unknown tenant, as a caller may see it. It may be a namesake's, so a confined
+ * caller gets it only if its own client is banned too, and then without the user and the address.
+ */
+function visibleTo(
+  caller: Caller,
+  entry: RefusalEntry,
+  { broker }: AdminSystem,
+): RefusalEntry | [] {
+  if (caller.mountPoint === undefined) return entry;
+  const own = { clientId: entry.clientId, mountPoint: caller.mountPoint };
+  const username = broker.inspector.session(clientKey(own))?.owner ?? undefined;
+  const client = {
+    ...own,
+    username,
+    protocolVersion: 5,
+    remoteAddress: '',
+    remotePort: 0,
+  } as const;
+  const isBanned = entry.cause === 'banned' && broker.banOf(client) !== undefined;
+  return isBanned ? { ...entry, username: null, address: '' } : [];
 }
 
 async function shown(

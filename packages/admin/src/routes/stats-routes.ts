@@ -145,7 +145,9 @@ export const statsRoutes = [
       id: z
         .string()
         .regex(/^[\da-f]{8}$/, 'expected the muteId of an alarm or a cause')
-        .describe('The `muteId` of an item of `GET /alarms` or `GET /causes`.'),
+        .describe(
+          'The `muteId` of an item of `GET /alarms` or `GET /causes`. A cause that was listed with `mountPoint` is muted only in that tenant.',
+        ),
       seconds: z
         .int()
         .min(0)
@@ -156,7 +158,8 @@ export const statsRoutes = [
       const { mutes, restored } = broker.refusals.record;
       note(body);
       await restored;
-      mutes.put({ id: body.id, untilMs: Math.floor(clock.wallMs()) + 1000 * body.seconds });
+      const setAtMs = clock.wallMs();
+      mutes.put({ id: body.id, untilMs: Math.floor(setAtMs) + 1000 * body.seconds, setAtMs });
     },
   }),
   route({

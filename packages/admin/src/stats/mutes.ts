@@ -1,22 +1,49 @@
 /** Mutes a problem for a time. It stays in the lists, but notifies nobody and does not count as open. */
 import { hash } from 'node:crypto';
+import { qualifiedName } from '@godwit/broker';
+import type { Spread } from '@godwit/broker/internal';
 import type { AdminSystem } from '../admin-system.ts';
 import type { Alarm } from '../alarms/alarm.ts';
 import { alarmSubject } from '../alarms/alarm-subject.ts';
 
 type MuteFields = Pick<Alarm, 'muteId' | 'mutedUntilMs'>;
 
-/** @param subject a text that stays the same while the problem lasts */
-export function muteFields(subject: string, { broker, clock }: AdminSystem): MuteFields {
-  const muteId = hash('sha256', subject).slice(0, 8);
-  const { untilMs = 0 } = broker.refusals.record.mutes.get(muteId) ?? {};
-  return { muteId, ...(untilMs > clock.wallMs() && { mutedUntilMs: untilMs }) };
+/** A spread names at most this many tenants, so a list of this length may lack some. */
+const listedTenantsMax = 100;
+
+const idOf = (subject: string): string => hash('sha256', subject).slice(0, 8);
+
+/**
+ * A cause has one mute for all tenants, and one for each. Of those two, the later request holds.
+ * The cause counts as muted only while it is muted in every tenant that it affects.
+ * @param tenant the mount point to which the list is confined
+ */
+export function causeMute(
+  causeId: string,
+  { mountPoints = [''] }: Spread,
+  tenant: string | undefined,
+  { broker, clock }: AdminSystem,
+): MuteFields {
+  const muteOf = (mountPoint?: string) =>
+    broker.refusals.record.mutes.get(idOf(qualifiedName(causeId, mountPoint)));
+  const { untilMs: commonEnd = 0, setAtMs: commonSetAtMs = 0 } = muteOf() ?? {};
+  const ends = (tenant === undefined ? mountPoints : [tenant]).map(mountPoint => {
+    const own = muteOf(mountPoint);
+    return own !== undefined && own.setAtMs! >= commonSetAtMs ? own.untilMs : commonEnd;
+  });
+  if (ends.length >= listedTenantsMax) ends.push(commonEnd);
+  return fieldsOf(idOf(qualifiedName(causeId, tenant)), Math.min(...ends), clock.wallMs());
+}
+
+function fieldsOf(muteId: string, untilMs: number, nowMs: number): MuteFields {
+  return { muteId, ...(untilMs > nowMs && { mutedUntilMs: untilMs }) };
 }
 
 /** The mute of a warning does not cover the same problem once it is critical. */
-export function withMutes(alarms: readonly Alarm[], system: AdminSystem): Alarm[] {
-  return alarms.map(one => ({
-    ...one,
-    ...muteFields(`${one.severity} ${alarmSubject(one)}`, system),
-  }));
+export function withMutes(alarms: readonly Alarm[], { broker, clock }: AdminSystem): Alarm[] {
+  return alarms.map(one => {
+    const id = idOf(`${one.severity} ${alarmSubject(one)}`);
+    const { untilMs = 0 } = broker.refusals.record.mutes.get(id) ?? {};
+    return { ...one, ...fieldsOf(id, untilMs, clock.wallMs()) };
+  });
 }

@@ -14,7 +14,7 @@ import { ReasonCode } from '@godwit/protocol';
 import { type Clock, isThenable, systemClock, type Timer, timeoutAfter } from '@godwit/runtime';
 import { BoundedMap } from '@godwit/runtime/internal';
 import { Identity } from '../acl/identity.ts';
-import type { Allowed, Authenticator, Verdict } from './authenticator.ts';
+import type { Allowed, Authenticator, Denied, Verdict } from './authenticator.ts';
 import { decoyOf } from './decoy.ts';
 import { type GateAttempt, GateFullError } from './gate.ts';
 import { because, type VerdictReason } from './verdict-reason.ts';
@@ -52,6 +52,8 @@ export interface ChainDecision {
   readonly steps: readonly ChainStep[];
   /** The authenticator that has accepted the client. Its name may not be unique in the chain. */
   readonly acceptedBy?: Authenticator;
+  /** The attributes that a refused client has proved. They name its tenant. */
+  readonly attributes?: Denied['attributes'];
 }
 
 interface Decoy {
@@ -134,8 +136,8 @@ export class AuthenticatorChain {
           ...(code && { code, facts }),
         });
         if (verdict.verdict === 'deny') {
-          const { reasonCode = ReasonCode.badUserNameOrPassword } = verdict;
-          return { answer: { reasonCode }, steps };
+          const { reasonCode = ReasonCode.badUserNameOrPassword, attributes } = verdict;
+          return { answer: { reasonCode }, steps, ...(attributes && { attributes }) };
         }
       } catch (error) {
         const refusal = this.#failed(link, error, attempt, steps);

@@ -24,6 +24,8 @@ export interface Denied extends VerdictReason {
   readonly verdict: 'deny';
   /** 0x86, bad user name or password, by default. */
   readonly reasonCode?: RefusalCode;
+  /** The attributes that are proved despite the refusal, such as the claims of an expired token. */
+  readonly attributes?: Readonly<Record<string, string>> | undefined;
 }
 
 /** This authenticator does not know the client, so the next one is asked. */

@@ -186,29 +186,36 @@ export class JwtAuthenticator implements Authenticator {
         from,
         attempt,
       );
+      const attributes = attributesOf(payload);
       const unmet = unmetClaim(payload, this.#options.requiredClaims);
       if (unmet !== undefined) {
         const error = `the claim "${unmet}" has no value that requiredClaims accepts`;
-        return { verdict: 'deny', ...because('token-invalid', { error }) };
+        return { verdict: 'deny', ...because('token-invalid', { error }), attributes };
       }
       const username = claimOf(payload, this.#options.usernameClaim ?? 'sub');
       if (typeof username !== 'string' || username === '') {
-        return { verdict: 'deny', ...because('token-without-user', {}) };
+        return { verdict: 'deny', ...because('token-without-user', {}), attributes };
       }
       const acl = claimOf(payload, aclClaim);
       return {
         verdict: 'allow',
         username,
         groups: groupsOf(payload, groupsClaim),
-        attributes: attributesOf(payload),
+        attributes,
         ...(acl !== undefined && { rules: clientRules(acl, 'token') }),
         expiresAtMs: (payload.exp! + this.#leewaySeconds) * 1000,
       };
     } catch (error) {
       const isFault = error instanceof errors.JOSEError && tokenFaults.includes(error.code);
-      if (isFault || error instanceof AclRuleError)
-        return { verdict: 'deny', ...because('token-invalid', { error: error.message }) };
-      throw error;
+      if (!isFault && !(error instanceof AclRuleError)) throw error;
+      // The library checks the claims only after the signature.
+      const isSigned =
+        error instanceof errors.JWTExpired || error instanceof errors.JWTClaimValidationFailed;
+      return {
+        verdict: 'deny',
+        ...because('token-invalid', { error: error.message }),
+        ...(isSigned && { attributes: attributesOf(error.payload) }),
+      };
     }
   }
 }

@@ -8,7 +8,8 @@ import type { ClientInfo, ConnectRefusal } from '../hooks/hook-types.ts';
 import { Message } from '../message/message.ts';
 import { cutResponseTopic } from '../message/response-topic.ts';
 import { sharedPayloadBytes } from '../message/shared-block.ts';
-import { filledMountPoint } from '../routing/mount-point.ts';
+import { causeOf } from '../refusals/causes.ts';
+import { filledMountPoint, hasVariables } from '../routing/mount-point.ts';
 import { Connection } from './connection.ts';
 import { Phase } from './phase.ts';
 
@@ -63,8 +64,12 @@ export class MountedConnection extends Connection {
     isExplained?: boolean,
   ): void {
     const tenant = this.context.tenants.get(this.#mountPoint);
-    if (tenant !== undefined && this.phase === Phase.connecting) tenant.refusals += 1;
-    super.refuse(reasonCode, details, isExplained);
+    if (this.phase !== Phase.connecting) return;
+    if (tenant !== undefined) tenant.refusals += 1;
+    if (details?.reasonString && !isExplained)
+      this.explainEnd(causeOf(reasonCode), details.reasonString);
+    if (hasVariables(this.#mountPoint)) this.context.refusals.noteUnknownTenant(this.client);
+    super.refuse(reasonCode, details, true);
   }
 
   /**

@@ -6,6 +6,8 @@ export interface Mute {
   readonly id: string;
   /** Wall time. A mute that has been lifted stays on record with a time in the past. */
   readonly untilMs: number;
+  /** The wall time of the request. Version 0.8.0 did not record it. */
+  readonly setAtMs?: number;
 }
 
 export const muteRules: SectionRules<Mute> = {

@@ -22,8 +22,10 @@ export interface RefusalFacts {
   readonly willTopic?: string;
   /** The other user, if a connection was refused because its session belongs to that user. */
   readonly sessionOwner?: string;
-  /** The mount point of the client's tenant. For a refused login, it is that of the stored user. */
+  /** The mount point of the client's tenant. For a refused login, it is that of the stored user or the signed token. */
   readonly mountPoint?: string;
+  /** The client was refused behind a mount point with variables, before anything showed its tenant. */
+  readonly isTenantUnknown?: boolean;
 }
 
 /** A refusal's detail, with the facts that it states. */

@@ -163,6 +163,17 @@ export class RefusalLog {
     });
   }
 
+  /**
+   * Notes that a client is refused before its login has filled in its mount point.
+   * @internal
+   */
+  noteUnknownTenant(client: RefusedClient): void {
+    const key = noteKey(client, '');
+    const { facts, ...note } = this.#notes.get(key) ?? { detail: '' };
+    if (facts?.mountPoint === undefined)
+      this.#notes.set(key, { ...note, facts: { ...facts, isTenantUnknown: true } });
+  }
+
   /** Whether the end of a client's connection already has a note. */
   hasNote(client: RefusedClient): boolean {
     return this.#notes.has(noteKey(client, ''));

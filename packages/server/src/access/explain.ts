@@ -110,7 +110,10 @@ async function explainAt(
   draft: Authorizer,
   listenerMount: string,
 ): Promise<Explanation> {
-  const ban = broker.banOf(asked.client);
+  const ban = broker.banOf({
+    ...asked.client,
+    mountPoint: asked.client.mountPoint ?? security.storedTenantOf(asked.client, listenerMount),
+  });
   if (ban !== undefined) {
     return refused(ReasonCode.banned, ban.reason === '' ? 'banned' : `banned: ${ban.reason}`);
   }

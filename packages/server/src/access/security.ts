@@ -11,6 +11,7 @@ import {
   type Authorizer,
   CertificateAuthenticator,
   type ChainDecision,
+  Identity,
   identityOf,
   SqlAuthenticator,
   type UserTable,
@@ -236,12 +237,24 @@ export class Security {
     return this.listeners.find(({ name }) => name === listener)?.mountPoint ?? '';
   }
 
-  /** The mount point of the stored user whose login the store has refused, if it has one. */
-  tenantOfRefused(client: ClientInfo, steps: ChainDecision['steps']): string | undefined {
+  /** The tenant of a refused login: the one that its signed token names, or that of the stored user. */
+  tenantOfRefused(client: ClientInfo, { steps, attributes }: ChainDecision): string | undefined {
+    const listenerMount = this.mountPointOf(client);
+    if (attributes !== undefined) {
+      const login = { ...client, identity: new Identity({ source: '', attributes }) };
+      return (
+        filledMountPoint(listenerMount, name => this.tenants.claimsOf(login)[name]) ?? undefined
+      );
+    }
     const { authenticator, verdict } = steps.at(-1) ?? {};
     if (authenticator !== this.#store.name || verdict !== 'deny') return undefined;
-    const { attributes } = (this.users?.isOpen && this.users.get(client.username ?? '')) || {};
-    return filledMountPoint(this.mountPointOf(client), name => attributes?.[name]) ?? undefined;
+    return this.storedTenantOf(client, listenerMount);
+  }
+
+  /** A listener's mount point, filled with the attributes of the stored user of a client's name. */
+  storedTenantOf({ username = '' }: ClientInfo, listenerMount: string): string | undefined {
+    const { attributes } = (this.users?.isOpen && this.users.get(username)) || {};
+    return filledMountPoint(listenerMount, name => attributes?.[name]) ?? undefined;
   }
 
   get listeners(): readonly ListenerConfig[] {

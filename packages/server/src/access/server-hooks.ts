@@ -132,7 +132,8 @@ async function decided(
   often: FrequentLog,
   note: RefusalLog['note'],
 ): Promise<ChainDecision['answer']> {
-  const { answer, steps } = await security.decide(request, attempt);
+  const decision = await security.decide(request, attempt);
+  const { answer, steps } = decision;
   for (const { authenticator, why } of steps.filter(({ verdict }) => verdict === 'error')) {
     often.write('error', 'authenticator failed', { authenticator, error: why });
   }
@@ -144,7 +145,7 @@ async function decided(
       ({ authenticator, verdict, why }) => `${authenticator}: ${verdict}, ${why}`,
     );
     const fields = { ...described(request), by: by.join('; ') };
-    if (!isAllowed) note(request, loginRefusal(steps, security.tenantOfRefused(request, steps)));
+    if (!isAllowed) note(request, loginRefusal(steps, security.tenantOfRefused(request, decision)));
     if (isAllowed) log.debug('let in', fields);
     else often.write('info', 'refused', { ...fields, reason: reasonCodeText(answer.reasonCode) });
   }

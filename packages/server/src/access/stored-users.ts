@@ -49,6 +49,7 @@ export class StoredUsers {
     return {
       answer: { reasonCode: hasFailed ? ReasonCode.serverUnavailable : ReasonCode.notAuthorized },
       steps: [...steps, { authenticator: source, verdict: 'deny', ...reason }],
+      attributes: identityOf(client)?.attributes,
     };
   }
 

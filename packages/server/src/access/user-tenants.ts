@@ -44,11 +44,16 @@ export class UserTenants {
     return !mountPoint || own.length === 0 || [...own, ...this.#fixed].includes(mountPoint);
   }
 
+  /** The attributes that a login has proved, also under the names that `[[attributes]]` gives them. */
+  claimsOf(login: ClientInfo): Values {
+    const verified = this.#attributesOf(login, []).map(({ path, value }) => [path, value]);
+    return { ...identityOf(login)?.attributes, ...Object.fromEntries(verified) };
+  }
+
   /** @param login the client as its authenticator has verified it, without the stored user */
   compare(login: ClientInfo, attributes: Values | undefined): UserTenant {
     const { commonName } = login.peerCertificate ?? {};
-    const verified = this.#attributesOf(login, []).map(({ path, value }) => [path, value]);
-    const claims: Values = { ...identityOf(login)?.attributes, ...Object.fromEntries(verified) };
+    const claims = this.claimsOf(login);
     // A mount point for each user, such as `users/${sub}/`, is also that of the stored user.
     const ownName = Object.entries(claims).filter(([, value]) => value === login.username);
     const stored: Values = { ...Object.fromEntries(ownName), ...attributes, commonName };
