@@ -10,6 +10,8 @@ import {
   print,
   repeated,
   say,
+  tenantOption,
+  tenantQueryOf,
   userInput,
 } from './ctl-command.ts';
 
@@ -19,7 +21,10 @@ export const accessCommands: readonly CtlCommand[] = [
     summary: 'active bans',
     route: 'get /bans',
     columns: ['kind', 'value', 'until', 'reason'],
-    options: [...paging, option('--search <text>', 'part of the value or the reason')],
+    options: [
+      ...paging,
+      option('--search <text>', 'part of the value, the reason or the mount point'),
+    ],
     row({ expiresAtMs, ...row }) {
       const isEndless = expiresAtMs === null;
       return { ...row, until: isEndless ? null : new Date(Number(expiresAtMs)).toISOString() };
@@ -28,19 +33,32 @@ export const accessCommands: readonly CtlCommand[] = [
   {
     usage: 'ban <kind> <value>',
     summary: 'bans a clientId, a username or an address, and disconnects matching clients',
-    options: [option('--seconds <count>', 'permanent by default'), option('--reason <text>')],
-    async run(api, [kind, value], { seconds, reason }) {
+    options: [
+      option('--seconds <count>', 'permanent by default'),
+      option('--reason <text>'),
+      tenantOption,
+    ],
+    async run(api, [kind, value], { seconds, reason, ...values }) {
       const time = seconds === undefined ? {} : { seconds: Number(seconds) };
       await api.call('post /bans', {
-        body: { kind: userInput(kind), value, reason: userInput(reason), ...time },
+        body: {
+          kind: userInput(kind),
+          value,
+          reason: userInput(reason),
+          ...time,
+          ...tenantQueryOf(values),
+        },
       });
     },
   },
   {
     usage: 'unban <kind> <value>',
     summary: 'removes a ban',
-    async run(api, [kind, value]) {
-      await api.call('delete /bans', { query: { kind: userInput(kind), value } });
+    options: [tenantOption],
+    async run(api, [kind, value], values) {
+      await api.call('delete /bans', {
+        query: { kind: userInput(kind), value, ...tenantQueryOf(values) },
+      });
     },
   },
   listing({
@@ -62,6 +80,7 @@ export const accessCommands: readonly CtlCommand[] = [
     summary: 'tests whether a client may connect, publish, subscribe or receive',
     options: [
       option('--client-id <id>', 'client id; a connected client keeps its identity'),
+      tenantOption,
       option('--username <name>'),
       option('--address <address>'),
       option('--listener <name>', 'name or port of the listener that it connects to'),
@@ -81,6 +100,7 @@ export const accessCommands: readonly CtlCommand[] = [
         body: {
           question: userInput(question),
           clientId,
+          ...tenantQueryOf(values),
           username,
           address,
           groups: userInput(values.group),

@@ -12,6 +12,7 @@ import {
   readList,
   say,
   tenantOption,
+  tenantQueryOf,
 } from './ctl-command.ts';
 
 export function refusalText(entry: RefusalEntry & { home?: number }): string {
@@ -119,8 +120,8 @@ export const diagnosisCommands: readonly CtlCommand[] = [
     usage: 'client-limit <kind> <value> [name=number...]',
     summary:
       'replaces the limits of a clientId, username, group or mountPoint until the next reload',
-    options: [option('--stored', 'keep the change across reloads and restarts')],
-    async run(api, given, { stored }) {
+    options: [option('--stored', 'keep the change across reloads and restarts'), tenantOption],
+    async run(api, given, { stored, ...values }) {
       const [kind, value, texts] = given as unknown as [string, string, string[]];
       const fault = (text: string): Error => new UsageError(`${text}: expected name=number`);
       const limits = Object.entries(assignments(texts, fault)).map(([name, text]) => {
@@ -128,7 +129,7 @@ export const diagnosisCommands: readonly CtlCommand[] = [
         return [name, Number(text)];
       });
       await api.call('put /client-limits', {
-        body: { ...Object.fromEntries(limits), kind, value, stored },
+        body: { ...Object.fromEntries(limits), kind, value, stored, ...tenantQueryOf(values) },
       });
     },
   },

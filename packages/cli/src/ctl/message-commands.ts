@@ -10,6 +10,7 @@ import {
   queryOf,
   readList,
   say,
+  tenantOption,
   userInput,
 } from './ctl-command.ts';
 import { removalOptions, removeMany } from './remove-many.ts';
@@ -92,6 +93,7 @@ export const messageCommands: readonly CtlCommand[] = [
     summary: 'packets of clients, or of a topic, a line each',
     options: [
       option('--client-id <id>'),
+      tenantOption,
       option('--username <name>'),
       option('--address <address>'),
       option('--topic <filter>'),

@@ -13,11 +13,13 @@ import {
 import type { ClientDepartures, Spread } from '@godwit/broker/internal';
 import { shellWord, systemClock } from '@godwit/runtime';
 import { type AdminClient, nullIfMissing } from '../admin-client.ts';
-import { type CtlCommand, option, print, queryOf, say } from '../ctl-command.ts';
+import { type CtlCommand, option, print, queryOf, say, tenantOption } from '../ctl-command.ts';
 import { entryText, refusalText } from '../diagnosis-commands.ts';
 
 interface Entry {
   readonly atMs: number;
+  /** The clients of a cause. The cause with the most comes first, after the alarms. */
+  readonly clients?: number;
   readonly text: string;
 }
 
@@ -54,16 +56,22 @@ function muteLines({ muteId, mutedUntilMs }: ApiItem<'get /causes'>): string[] {
 }
 
 function printEntries(entries: readonly Entry[]): void {
-  const texts = entries.toSorted((a, b) => b.atMs - a.atMs).map(({ text }) => text);
+  const rank = ({ clients = Number.MAX_SAFE_INTEGER }: Entry): number => clients;
+  const texts = entries
+    .toSorted((a, b) => rank(b) - rank(a) || b.atMs - a.atMs)
+    .map(({ text }) => text);
   say(texts.join('\n') || 'no problems are recorded');
 }
 
 function printCauses(
   alarms: ApiAnswer<'get /alarms/history'>,
   { items, lost, hasMore }: ApiAnswer<'get /causes'>,
+  mountPoint: string | undefined,
 ): void {
+  const tenant = mountPoint === undefined ? '' : ` --mount-point ${shellWord(mountPoint)}`;
   const entry = (spread: Spread, title: string, ...more: string[]): Entry => ({
     atMs: spread.lastAtMs,
+    clients: spread.clients,
     text: entryText([title, causeCourse(spread, systemClock.wallMs(), timeText), ...more]),
   });
   printEntries([
@@ -84,12 +92,19 @@ function printCauses(
         one,
         causeText(one),
         one.isSolved ? 'The rules allow it now.' : one.latest.advice,
-        `Its clients: godwit ctl refused --cause-id ${shellWord(one.id)}`,
+        `Its clients: godwit ctl refused --cause-id ${shellWord(one.id)}${tenant}`,
         ...muteLines(one),
       ),
     ),
     ...(lost
-      ? [entry(lost, lostCauseText(lost), lostAdvice, 'Its clients: godwit ctl problems --each')]
+      ? [
+          entry(
+            lost,
+            lostCauseText(lost),
+            lostAdvice,
+            `Its clients: godwit ctl problems --each${tenant}`,
+          ),
+        ]
       : []),
   ]);
   if (hasMore || alarms.next !== null)
@@ -102,10 +117,13 @@ export const problemsCommand: CtlCommand = {
   options: [
     option('--limit <count>', 'items at most from each list; 100 by default'),
     option('--each', 'on a terminal too, list each client instead of each cause'),
+    tenantOption,
   ],
   async run(api, _, { each, ...values }) {
     const query = queryOf(values);
-    const alarms = await alarmHistory(api, query);
+    // The history of alarms has no filter by tenant.
+    const alarms =
+      values.mountPoint === undefined ? await alarmHistory(api, query) : { items: [], next: null };
     if (alarms === null)
       throw new Error(
         'this broker is too old to keep a record of events; try "godwit ctl refused"',
@@ -113,7 +131,8 @@ export const problemsCommand: CtlCommand = {
     if (process.stdout.isTTY && !each && !values.json) {
       // A broker of version 0.6.0 cannot group.
       const causes = await api.call('get /causes', { query }).catch(nullIfMissing);
-      if (causes !== null) return printCauses(alarms, causes);
+      if (causes !== null)
+        return printCauses(alarms, causes, values.mountPoint as string | undefined);
     }
     const refused = await api.call('get /refused', { query });
     const lost = await api.call('get /departures', {
