@@ -13,6 +13,11 @@ export const unreachable: Signal<string | undefined> = signal(undefined);
 /** The mount point of the only tenant that the user may read; undefined if the user is not confined. */
 export const ownTenant: ReadonlySignal<string | undefined> = computed(() => me.value?.mountPoint);
 
+/** The listeners' mount points, with `+` for each variable. Empty unless the user may read all tenants. */
+export const mountPoints: ReadonlySignal<readonly string[]> = computed(
+  () => me.value?.mountPoints ?? [],
+);
+
 /** Whether the user may read the whole broker. */
 export const mayRead: ReadonlySignal<boolean> = computed(
   () => ownTenant.value === undefined && (me.value?.scopes.includes('read') ?? false),

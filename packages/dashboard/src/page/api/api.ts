@@ -120,11 +120,22 @@ export const api = {
   ): Promise<PresenceRecord | null> {
     const encoded = (text: string): string =>
       text.replace(/[+#%\p{Cc}\p{NChar}]/gu, encodeURIComponent);
-    const read = async (prefix: string): Promise<string | undefined> => {
+    const read = async (prefix: string) => {
       const query = { filter: `$presence/${prefix}${encoded(clientId)}`, payloads: true };
-      return (await call('get /retained', { query, signal })).items[0]?.payloadBase64;
+      return (await call('get /retained', { query, signal })).items.at(0);
     };
-    const base64 = (mountPoint && (await read(`${encoded(mountPoint)}%/`))) || (await read(''));
+    const own = mountPoint ? await read(`${encoded(mountPoint)}%/`) : undefined;
+    const record = own ?? (await read(''));
+    if (record !== undefined && own === undefined && mountPoint !== undefined) {
+      // Namesakes share the record that has no tenant in its topic.
+      const { userProperties } = await call('get /retained/message', {
+        query: { topic: record.topic },
+        signal,
+      });
+      const [, tenant = ''] = userProperties?.find(([key]) => key === 'mountpoint') ?? [];
+      if (tenant !== mountPoint) return null;
+    }
+    const base64 = record?.payloadBase64;
     const bytes = Uint8Array.from(atob(base64 ?? ''), text => text.charCodeAt(0));
     return bytes.length === 0 ? null : JSON.parse(new TextDecoder().decode(bytes));
   },
@@ -157,9 +168,10 @@ export const api = {
   bans: (query: ApiQuery<'get /bans'>, signal?: AbortSignal) =>
     call('get /bans', { query, signal }),
   /** Without `seconds`, the ban is permanent. */
-  ban: (ban: Omit<Ban, 'expiresAtMs' | 'mountPoint'> & { seconds: number | undefined }) =>
+  ban: (ban: Omit<Ban, 'expiresAtMs'> & { seconds: number | undefined }) =>
     call('post /bans', { body: ban }),
-  unban: ({ kind, value }: Ban) => call('delete /bans', { query: { kind, value } }),
+  unban: ({ kind, value, mountPoint }: Ban) =>
+    call('delete /bans', { query: { kind, value, mountPoint } }),
 
   refused: (query: ApiQuery<'get /refused'>, signal?: AbortSignal) =>
     call('get /refused', { query: { ...query, missing: true }, signal }),

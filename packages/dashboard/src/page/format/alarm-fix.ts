@@ -134,10 +134,10 @@ export function alarmFixes({ name, facts }: Pick<Alarm, 'name' | 'facts'>): read
   if (subject !== undefined) {
     return [{ label: `Open the ${name}`, path: `/${name}`, query: { name: subject } }];
   }
-  if (name === 'tenant' && facts?.mountPoint !== undefined) {
-    const tenant = facts.mountPoint;
+  const tenant = facts?.mountPoint ?? facts?.tenant;
+  if (name === 'tenant' && tenant !== undefined) {
     const list =
-      facts.count === undefined
+      facts?.count === undefined
         ? { ...busy, query: { tenant } }
         : {
             label: 'See the offline clients',
@@ -152,7 +152,13 @@ export function alarmFixes({ name, facts }: Pick<Alarm, 'name' | 'facts'>): read
   if (name === 'site' && facts?.user !== undefined)
     return [{ label: 'Open its sessions', path: '/clients', query: { search: facts.user } }];
   if (facts?.client !== undefined)
-    return [{ label: 'Open the client', path: '/client', query: { id: facts.client } }];
+    return [
+      {
+        label: 'Open the client',
+        path: '/client',
+        query: { id: facts.client, ...(tenant && { tenant }) },
+      },
+    ];
   if (facts?.holders !== undefined)
     return [...new Set(facts.holders.map(holder => byHolder[holder] ?? slow))];
   // Any other name is the counter of a limit.

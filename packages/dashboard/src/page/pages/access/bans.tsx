@@ -12,11 +12,18 @@ import { Empty } from '../../parts/states.tsx';
 import { TextField } from '../../parts/text-field.tsx';
 import { place } from '../../router.ts';
 import { mayGrant } from '../../session.ts';
+import { chosenTenant, InTenant } from '../clients/client-name.tsx';
+import { TenantChoice, tenantIn } from '../clients/tenant-choice.tsx';
 
 const columns = (lift: (ban: Ban) => Promise<void>): readonly Column<Ban>[] => [
   {
     title: 'Who',
-    cell: ({ value }) => <span class="mono">{value}</span>,
+    cell: ({ value, mountPoint }) => (
+      <>
+        <span class="mono">{value}</span>
+        <InTenant mountPoint={mountPoint} />
+      </>
+    ),
   },
   {
     title: 'Kind',
@@ -40,7 +47,11 @@ const columns = (lift: (ban: Ban) => Promise<void>): readonly Column<Ban>[] => [
     cell: ban =>
       mayGrant.value && (
         <button type="button" class="link" onClick={() => void lift(ban)}>
-          Lift<span class="hidden"> the ban of {ban.value}</span>
+          Lift
+          <span class="hidden">
+            {' '}
+            the ban of {ban.value} {ban.mountPoint}
+          </span>
         </button>
       ),
   },
@@ -49,7 +60,13 @@ const columns = (lift: (ban: Ban) => Promise<void>): readonly Column<Ban>[] => [
 export function Bans() {
   const changes = useSignal(0);
   const lift = async (ban: Ban): Promise<void> => {
-    if (await attempt(`${ban.value} may connect again`, () => api.unban(ban))) changes.value += 1;
+    if (
+      await attempt(
+        `${ban.value} may connect again${ban.mountPoint ? ` in ${ban.mountPoint}` : ''}`,
+        () => api.unban(ban),
+      )
+    )
+      changes.value += 1;
   };
   return (
     <>
@@ -63,7 +80,7 @@ export function Bans() {
             noun="ban"
             list={String(changes.value)}
             columns={columns(lift)}
-            keyOf={({ kind, value }) => `${kind} ${value}`}
+            keyOf={({ kind, value, mountPoint }) => `${kind} ${value} ${mountPoint}`}
             load={(offset, limit, signal, cursor) => api.bans({ offset, limit, cursor }, signal)}
             empty={
               <Empty title="Nobody is banned">
@@ -96,6 +113,7 @@ const spans = [
 function BanForm({ changed }: { readonly changed: () => void }) {
   const asked = place.peek().query;
   const form = useFormState();
+  const chosen = useSignal(asked.get('kind'));
   const save = async (fields: FormData): Promise<void> => {
     const kind = textOf(fields, 'kind') as Ban['kind'];
     const value = textOf(fields, 'value');
@@ -104,6 +122,7 @@ function BanForm({ changed }: { readonly changed: () => void }) {
       const { disconnected } = await api.ban({
         kind,
         value,
+        mountPoint: tenantIn(fields),
         seconds,
         reason: textOf(fields, 'reason'),
       });
@@ -115,9 +134,14 @@ function BanForm({ changed }: { readonly changed: () => void }) {
     <SideForm form={form} title="Ban" isWanted={asked.has('value')} onSubmit={save}>
       <label class="field">
         Kind
-        <select name="kind">
+        <select
+          name="kind"
+          onChange={event => {
+            chosen.value = event.currentTarget.value;
+          }}
+        >
           {Object.entries(banKinds).map(([kind, name]) => (
-            <option key={kind} value={kind} selected={kind === asked.get('kind')}>
+            <option key={kind} value={kind} selected={kind === chosen.value}>
               {name}
             </option>
           ))}
@@ -131,6 +155,7 @@ function BanForm({ changed }: { readonly changed: () => void }) {
         isRequired
         isVerbatim
       />
+      {chosen.value !== 'address' && <TenantChoice initial={chosenTenant()} />}
       <label class="field">
         For
         <select name="seconds">

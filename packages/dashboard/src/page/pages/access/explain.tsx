@@ -8,7 +8,7 @@ import { SimpleTable } from '../../parts/simple-table.tsx';
 import { Empty, Failed } from '../../parts/states.tsx';
 import { TextField } from '../../parts/text-field.tsx';
 import { place } from '../../router.ts';
-import { mayWrite } from '../../session.ts';
+import { mayWrite, mountPoints } from '../../session.ts';
 import './explain.css';
 import type { ApiBody } from '@godwit/admin/internal';
 
@@ -123,6 +123,9 @@ function Question() {
         name="username"
         value={asked.get('username')}
       />
+      {mountPoints.value.length > 0 && (
+        <TextField label="Tenant, by its mount point" name="mountPoint" placeholder="Any" />
+      )}
       <TextField label="Listener, by name or port" name="listener" placeholder="Any" />
       {isConnect && mayWrite.value && (
         <label class="field">

@@ -122,8 +122,12 @@ function summaryOf({ affected, disconnected, clients }: Impact): string {
 const columns: readonly SimpleColumn<AffectedClient>[] = [
   {
     title: 'Client',
-    cell: ({ clientId }) => (
-      <a href={linkTo('/client', { id: clientId })} target="_blank" rel="noreferrer">
+    cell: ({ clientId, mountPoint }) => (
+      <a
+        href={linkTo('/client', { id: clientId, tenant: mountPoint })}
+        target="_blank"
+        rel="noreferrer"
+      >
         {clientId}
       </a>
     ),
@@ -153,7 +157,7 @@ function Affected(impact: Impact) {
           label="Clients that would lose access"
           columns={columns}
           rows={impact.clients}
-          keyOf={({ clientId }) => clientId}
+          keyOf={({ clientId, mountPoint }) => `${clientId} ${mountPoint}`}
         />
       )}
     </>

@@ -4,7 +4,7 @@ import { streamUrl } from '../../api/request.ts';
 import { clockTime } from '../../format/times.ts';
 import { useStream } from '../../live/stream.ts';
 import { SimpleTable } from '../../parts/simple-table.tsx';
-import { linkTo } from '../../router.ts';
+import { ClientName } from './client-name.tsx';
 
 const eventsShown = 100;
 
@@ -13,6 +13,7 @@ interface ClientEvent {
   readonly event: string;
   readonly time: string;
   readonly clientId: string;
+  readonly mountPoint?: string;
   readonly filter?: string;
 }
 
@@ -42,7 +43,7 @@ export function Activity() {
             { title: 'Time', cell: ({ time }) => clockTime(Date.parse(time)) },
             {
               title: 'Client',
-              cell: ({ clientId }) => <a href={linkTo('/client', { id: clientId })}>{clientId}</a>,
+              cell: one => <ClientName {...one} username={null} />,
             },
             {
               title: 'Event',

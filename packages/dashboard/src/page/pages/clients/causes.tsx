@@ -29,8 +29,12 @@ export function useCauses(query: ApiQuery<'get /causes'>) {
   );
 }
 
+export function byClients(a: Pick<Problem, 'clients'>, b: Pick<Problem, 'clients'>): number {
+  return b.clients! - a.clients!;
+}
+
 /**
- * The open causes come first, and keep their order while their counts change.
+ * The open causes come first. Among the open and the past ones, the cause with the most clients leads.
  * @param filter the search and the tenant that have selected the causes
  */
 export function causeProblems(
@@ -42,7 +46,8 @@ export function causeProblems(
   const { open = [], past = [] } = Object.groupBy(causes, one =>
     isOpen(one, nowMs) ? 'open' : 'past',
   );
-  return [...open.sort((a, b) => a.firstAtMs - b.firstAtMs), ...past].map(cause => {
+  open.sort((a, b) => a.firstAtMs - b.firstAtMs);
+  return [...open.sort(byClients), ...past.sort(byClients)].map(cause => {
     const { id, latest, isSolved } = cause;
     const fix = commonFix(cause);
     const hasOneCure = isSolved || (cause.clients === 1 && cause.count === latest.count);
@@ -50,6 +55,7 @@ export function causeProblems(
       key: id,
       tone: isOpen(cause, nowMs) ? 'warning' : 'past',
       title: causeText(cause),
+      clients: cause.clients,
       when: causeCourse(cause, nowMs, timeText),
       cure: hasOneCure ? <Cure row={latest} onAllowed={reload} /> : fix && <FixLink {...fix} />,
       opener: 'Show the clients',

@@ -2,6 +2,7 @@
 import { systemClock } from '@godwit/runtime';
 import { useSignal } from '@preact/signals';
 import { useEffect } from 'preact/hooks';
+import type { ClientRef } from '../../api/answers.ts';
 import { streamUrl } from '../../api/request.ts';
 import { clockTime } from '../../format/times.ts';
 import { useStream } from '../../live/stream.ts';
@@ -18,12 +19,14 @@ const seconds = 3_600;
 const packetsMax = 100_000;
 const shownMax = 200;
 
-export function ClientTrace({ id }: { readonly id: string }) {
+export function ClientTrace({ clientId, mountPoint }: ClientRef) {
   const isOn = useSignal(false);
   const packets = useSignal<readonly Traced[]>([]);
   const on = isOn.value;
   const isDown = useStream(
-    on ? streamUrl('get /trace', { clientId: id, packets: packetsMax, seconds }) : undefined,
+    on
+      ? streamUrl('get /trace', { clientId, mountPoint, packets: packetsMax, seconds })
+      : undefined,
     ['received', 'sent'],
     (data, direction) => {
       const number = (packets.value[0]?.number ?? 0) + 1;

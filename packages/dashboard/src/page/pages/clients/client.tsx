@@ -17,7 +17,14 @@ import { mayRead, mayWrite } from '../../session.ts';
 import { Fold } from '../fold.tsx';
 import { ClientAttributes } from './client-attributes.tsx';
 import { ClientDepartures } from './client-departure.tsx';
-import { chosenTenant, clientKey, TenantLink, userOf } from './client-name.tsx';
+import {
+  chosenTenant,
+  clientKey,
+  exactTenant,
+  TenantLink,
+  tenantQuery,
+  userOf,
+} from './client-name.tsx';
 import { ClientTrace } from './client-trace.tsx';
 import { protocolNames } from './protocol-names.ts';
 import { RefusalsOf } from './refused.tsx';
@@ -33,11 +40,11 @@ export function ClientPage() {
   const asked = { clientId: id, mountPoint: chosenTenant() };
   const client = useResource(clientKey(asked), signal => api.client(asked, signal), refreshMs);
   const { data, error } = client;
-  const named = { clientId: id, mountPoint: data?.mountPoint ?? asked.mountPoint };
+  const named = { clientId: id, mountPoint: data ? exactTenant(data) : asked.mountPoint };
   return (
     <>
       <p class="trail">
-        <a href={linkTo('/clients')}>Clients</a>
+        <a href={linkTo('/clients', { tenant: asked.mountPoint })}>Clients</a>
       </p>
       <header class="head">
         <h1>{id}</h1>
@@ -47,7 +54,7 @@ export function ClientPage() {
       {data?.isConnected && <ClientCounts {...named} />}
       {id !== '' && (
         <>
-          <RefusalsOf title="Refusals and disconnects" about={asked} />
+          <RefusalsOf title="Refusals and disconnects" about={named} />
           <ClientDepartures client={named} departure={data?.departure ?? null} />
         </>
       )}
@@ -59,7 +66,7 @@ export function ClientPage() {
       )}
       {data === undefined && error === undefined && <Loading />}
       {data && <Details client={data} />}
-      {mayRead.value && <ClientTrace key={id} id={id} />}
+      {mayRead.value && <ClientTrace key={clientKey(named)} {...named} />}
       {data && (
         <>
           <Fold title="Connection and session">
@@ -114,13 +121,15 @@ const returns = 'A device that reconnects by itself will return. To keep it out,
 
 function Actions({ client, changed }: ActionProps) {
   const { clientId, isConnected } = client;
+  const who = { kind: 'clientId', value: clientId, ...tenantQuery(exactTenant(client)) };
   const disconnect = async (): Promise<void> => {
     if (await attempt(`Disconnected. ${returns}`, () => api.disconnect(client))) await changed();
   };
   const end = async (): Promise<void> => {
     const text = `Its subscriptions and the messages that wait for it are lost.${isConnected ? ` ${returns}` : ''}`;
     if (!(await ask(`End the session of ${clientId}?`, text, 'End session'))) return;
-    if (await attempt('The session has ended', () => api.endSession(client))) goTo('/clients');
+    if (await attempt('The session has ended', () => api.endSession(client)))
+      goTo('/clients', { tenant: client.mountPoint });
   };
   return (
     <div class="actions">
@@ -132,10 +141,10 @@ function Actions({ client, changed }: ActionProps) {
       >
         Disconnect
       </button>
-      <a class="button" href={linkTo('/client-limits', { kind: 'clientId', value: clientId })}>
+      <a class="button" href={linkTo('/client-limits', who)}>
         Limit
       </a>
-      <a class="button" href={linkTo('/bans', { kind: 'clientId', value: clientId })}>
+      <a class="button" href={linkTo('/bans', who)}>
         Ban
       </a>
       <button type="button" class="danger" onClick={() => void end()}>

@@ -13,7 +13,14 @@ import { Empty } from '../../parts/states.tsx';
 import { linkTo, place, refine } from '../../router.ts';
 import { mayRead } from '../../session.ts';
 import { reasonText } from './client-departure.tsx';
-import { ClientName, chosenTenant, clientKey, TenantFilter, userOf } from './client-name.tsx';
+import {
+  ClientName,
+  chosenTenant,
+  clientKey,
+  clientLink,
+  TenantFilter,
+  userOf,
+} from './client-name.tsx';
 import { OfflineList } from './offline-list.tsx';
 
 type ClientQuery = ApiQuery<'get /clients'>;
@@ -98,11 +105,13 @@ export function Clients() {
     <>
       <header class="head">
         <h1>Clients</h1>
-        <p class="actions links" hidden={!mayRead.value}>
-          <a href={linkTo('/connect')}>Connect a device</a>
-          <a href={linkTo('/subscriptions')}>All subscriptions</a>
-          <a href={linkTo('/activity')}>Activity</a>
-        </p>
+        {mayRead.value && (
+          <p class="actions links">
+            <a href={linkTo('/connect', { tenant: asked.mountPoint })}>Connect a device</a>
+            <a href={linkTo('/subscriptions')}>All subscriptions</a>
+            <a href={linkTo('/activity')}>Activity</a>
+          </p>
+        )}
       </header>
       <search class="filters">
         <SearchField label="Identifier, user, address, or attribute=value" />
@@ -160,7 +169,8 @@ function NoClients({ isFiltered, id }: NoClientsProps) {
         {id !== '' && (
           <>
             A client whose session has ended is not listed, but{' '}
-            <a href={linkTo('/client', { id })}>its page</a> shows its refusals and departures.
+            <a href={clientLink({ clientId: id, mountPoint: chosenTenant() })}>its page</a> shows
+            its refusals and departures.
           </>
         )}
       </Empty>

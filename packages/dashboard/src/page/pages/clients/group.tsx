@@ -6,15 +6,12 @@ import { Amount } from '../../parts/amount.tsx';
 import { type Column, LongList } from '../../parts/long-list.tsx';
 import { Empty } from '../../parts/states.tsx';
 import { linkTo, place } from '../../router.ts';
+import { ClientName, clientKey } from './client-name.tsx';
 
 const columns: readonly Column<Member>[] = [
   {
     title: 'Client',
-    cell: ({ clientId, isConnected }) => (
-      <a class={isConnected ? undefined : 'away'} href={linkTo('/client', { id: clientId })}>
-        {clientId}
-      </a>
-    ),
+    cell: one => <ClientName {...one} username={null} isAway={!one.isConnected} />,
   },
   {
     title: 'State',
@@ -51,7 +48,7 @@ export function GroupPage() {
         noun="member"
         list={filter}
         columns={columns}
-        keyOf={({ clientId }) => clientId}
+        keyOf={clientKey}
         load={(offset, limit, signal, cursor) =>
           api.members({ filter, offset, limit, cursor }, signal)
         }

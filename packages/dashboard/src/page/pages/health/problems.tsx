@@ -112,6 +112,7 @@ export function lostProblem(
     key: 'lost',
     tone: isUnsteady(lost) && isOpen(lost, nowMs) ? 'warning' : 'past',
     title: lostCauseText(lost),
+    clients: lost.clients,
     when: causeCourse(lost, nowMs, timeText),
     opener: 'Show the clients',
     details: <LostClients mountPoint={mountPoint} />,

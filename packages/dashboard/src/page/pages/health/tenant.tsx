@@ -35,9 +35,11 @@ export function TenantPage() {
   const tenant = data?.items.at(0);
   return (
     <>
-      <p class="trail" hidden={!mayRead.value}>
-        <a href={linkTo('/tenants')}>Tenants</a>
-      </p>
+      {mayRead.value && (
+        <p class="trail">
+          <a href={linkTo('/tenants')}>Tenants</a>
+        </p>
+      )}
       <header class="head">
         <h1>{mountPoint}</h1>
         <div class="actions">

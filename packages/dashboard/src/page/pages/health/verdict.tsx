@@ -24,7 +24,7 @@ import { alarmProblems, useShownAlarms } from '../../parts/problems/alarms.tsx';
 import { FixLink, type Problem, ProblemLines } from '../../parts/problems/problem-lines.tsx';
 import { linkTo } from '../../router.ts';
 import { mayRead } from '../../session.ts';
-import { causeProblems, useCauses } from '../clients/causes.tsx';
+import { byClients, causeProblems, useCauses } from '../clients/causes.tsx';
 import { clientKey } from '../clients/client-name.tsx';
 import { endedProblem, lostProblem, useAlarmHistory } from './problems.tsx';
 
@@ -106,10 +106,12 @@ export function Verdict({ status, mountPoint }: Props) {
         ),
       ),
       ...recentAlarms(history.data?.items ?? [], nowMs, startedAtMs).map(endedProblem),
-      ...causeProblems(causes, record.reload, { mountPoint }),
-      ...(lost && isUnsteady(lost) && !isOutage(lost, current)
-        ? [lostProblem(lost, record.reload, mountPoint)]
-        : []),
+      ...[
+        ...causeProblems(causes, record.reload, { mountPoint }),
+        ...(lost && isUnsteady(lost) && !isOutage(lost, current)
+          ? [lostProblem(lost, record.reload, mountPoint)]
+          : []),
+      ].sort(byClients),
       ...(behind ?? []).map(behindProblem),
     ],
     ({ tone, mutedUntilMs }) => (tone === 'past' ? 'earlier' : mutedUntilMs ? 'muted' : 'open'),

@@ -13,6 +13,8 @@ import { type SimpleColumn, SimpleTable } from '../../parts/simple-table.tsx';
 import { TextField } from '../../parts/text-field.tsx';
 import { linkTo, place } from '../../router.ts';
 import { mayWrite } from '../../session.ts';
+import { chosenTenant, InTenant, tenantQuery } from '../clients/client-name.tsx';
+import { TenantChoice, tenantIn } from '../clients/tenant-choice.tsx';
 
 const path = '/client-limits';
 const kinds: Readonly<Record<string, string>> = {
@@ -40,14 +42,18 @@ const limits = [
   ['totalQueueBytesMax', 'Bytes in all queues', bytes],
 ] as const;
 
+const keyOf = ({ kind, value, mountPoint }: Rule): string => `${kind} ${value} ${mountPoint}`;
+
 const put = (body: Rule): Promise<unknown> => call('put /client-limits', { body });
 
 const columns = (remove: (rule: Rule) => Promise<void>): readonly SimpleColumn<Rule>[] => [
   {
     title: 'Who',
-    cell: ({ kind, value }) => (
+    cell: ({ kind, value, mountPoint }) => (
       <>
-        {kinds[kind]} <a href={linkTo(path, { kind, value })}>{value}</a>
+        {kinds[kind]}{' '}
+        <a href={linkTo(path, { kind, value, ...tenantQuery(mountPoint) })}>{value}</a>
+        <InTenant mountPoint={mountPoint} />
       </>
     ),
   },
@@ -71,13 +77,13 @@ const columns = (remove: (rule: Rule) => Promise<void>): readonly SimpleColumn<R
   },
   {
     title: 'Action',
-    cell: ({ kind, value, stored }) =>
+    cell: ({ kind, value, mountPoint, stored }) =>
       mayWrite.value && (
         <button
           type="button"
           class="link"
-          aria-label={`Remove the limits of ${value}`}
-          onClick={() => void remove({ kind, value, stored })}
+          aria-label={`Remove the limits of ${value}${mountPoint ? ` in ${mountPoint}` : ''}`}
+          onClick={() => void remove({ kind, value, mountPoint, stored })}
         >
           Remove
         </button>
@@ -91,10 +97,9 @@ export function ClientLimits() {
   const asked = {
     kind: (query.get('kind') ?? 'clientId') as Rule['kind'],
     value: query.get('value') ?? '',
+    mountPoint: chosenTenant(),
   };
-  const rule =
-    list.data?.items.find(({ kind, value }) => kind === asked.kind && value === asked.value) ??
-    asked;
+  const rule = list.data?.items.find(one => keyOf(one) === keyOf(asked)) ?? asked;
   const remove = async (body: Rule): Promise<void> => {
     if (await attempt(`Removed the limits of ${body.value}`, () => put(body))) await list.reload();
   };
@@ -114,7 +119,7 @@ export function ClientLimits() {
               <SimpleTable
                 label="Client limits"
                 rows={rows}
-                keyOf={({ kind, value }) => kind + value}
+                keyOf={keyOf}
                 columns={columns(remove)}
               />
             )}
@@ -136,16 +141,17 @@ function RuleForm({ rule, saved }: { readonly rule: Rule; readonly saved: () => 
     const changed: Rule = {
       kind: textOf(fields, 'kind') as Rule['kind'],
       value: textOf(fields, 'value'),
+      mountPoint: tenantIn(fields),
       stored: fields.has('stored'),
     };
     for (const [name] of offered)
       if (textOf(fields, name) !== '') changed[name] = Number(textOf(fields, name));
     return form.run(async () => {
-      const { kind, value, stored } = changed;
+      const { kind, value, mountPoint, stored } = changed;
       await put(changed);
-      if (rule.stored && !stored && kind === rule.kind && value === rule.value) {
+      if (rule.stored && !stored && keyOf(changed) === keyOf(rule)) {
         // Removing the stored limits also ends those in force, which the first request has checked.
-        await put({ kind, value, stored: true });
+        await put({ kind, value, mountPoint, stored: true });
         await put(changed);
       }
       notify(`Changed the limits of ${value}`);
@@ -170,6 +176,7 @@ function RuleForm({ rule, saved }: { readonly rule: Rule; readonly saved: () => 
         </select>
       </label>
       <TextField label="Who" name="value" value={rule.value} isRequired isVerbatim />
+      {chosen.value !== 'mountPoint' && <TenantChoice initial={rule.mountPoint} />}
       {offered.map(([name, label]) => (
         <TextField
           key={name}

@@ -19,6 +19,8 @@ export interface Problem {
   readonly tone: 'critical' | 'warning' | 'past';
   /** One sentence. The names in its quotes are shown bold. */
   readonly title: string;
+  /** The clients that a cause affects. */
+  readonly clients?: number;
   readonly when?: string | undefined;
   readonly cure?: ComponentChildren;
   /** The label of a button that opens the details, for a problem whose cures are there. */
