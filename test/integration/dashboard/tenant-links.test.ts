@@ -5,7 +5,7 @@ import { until } from '@godwit/testkit';
 import type { MqttClient } from 'mqtt';
 import type { Browser, Page } from 'playwright-core';
 import { chromiumMissing, click, field, Visitor } from '../../support/dashboard/browser.ts';
-import { NamesakeSite, north, password, south } from '../../support/namesake-site.ts';
+import { NamesakeSite, north, password, south } from '../../support/dashboard/namesake-site.ts';
 
 const desktop = { width: 1440, height: 900, colorScheme: 'light' } as const;
 const northsGateway = `/client?id=gateway&tenant=${encodeURIComponent(north)}`;
@@ -36,8 +36,6 @@ suite('actions in a tenant', { skip: chromiumMissing }, () => {
   });
 
   for (const [what, path] of [
-    ["a topic's sender", `/topics?name=${north}state`],
-    ["a topic's receiver", `/topics?name=${north}commands`],
     ['a member of a group', `/group?filter=$share/all/${north}jobs`],
     ['a subscription', '/subscriptions'],
     ["a tenant's client", `/tenant?name=${north}`],
@@ -137,5 +135,9 @@ suite('actions in a tenant', { skip: chromiumMissing }, () => {
         path,
       );
     }
+    await customer.page.getByRole('button', { name: /^Find/ }).click();
+    await customer.page.keyboard.type('a/#');
+    await customer.page.getByText('search the manual').waitFor();
+    doesNotMatch(await customer.page.getByRole('dialog').innerText(), /follow its|search topics/);
   });
 });

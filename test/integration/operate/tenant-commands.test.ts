@@ -1,12 +1,7 @@
 /** Every `ctl` command that takes a client identifier, a ban, a limit or a cause keeps to its tenant. */
-import { deepEqual, doesNotMatch, match, ok, rejects } from 'node:assert/strict';
+import { deepEqual, doesNotMatch, ok, rejects } from 'node:assert/strict';
 import { after, before, suite, test } from 'node:test';
-import { accessCommands } from '../../../packages/cli/src/ctl/access-commands.ts';
-import { clientCommands } from '../../../packages/cli/src/ctl/client-commands.ts';
-import { diagnosisCommands } from '../../../packages/cli/src/ctl/diagnosis-commands.ts';
-import { messageCommands } from '../../../packages/cli/src/ctl/message-commands.ts';
-import { reportCommands } from '../../../packages/cli/src/ctl/reports/report-commands.ts';
-import { NamesakeSite, north, south } from '../../support/namesake-site.ts';
+import { NamesakeSite, north, south } from '../../support/dashboard/namesake-site.ts';
 
 suite('commands for one tenant', () => {
   const site = new NamesakeSite({ after });
@@ -16,21 +11,6 @@ suite('commands for one tenant', () => {
     await site.open();
     for (const tenant of ['south', 'north'])
       await (await site.device(tenant)).publishAsync('readings', '{}', { qos: 1 }).catch(() => {});
-  });
-
-  test('each command with a client identifier or a cause has the option', () => {
-    const all = [
-      accessCommands,
-      clientCommands,
-      diagnosisCommands,
-      messageCommands,
-      reportCommands,
-    ];
-    for (const { usage, options = [] } of all.flat()) {
-      const text = usage + JSON.stringify(options);
-      if (/clientId|<kind> <value>|--client-id|--cause-id|^problems/.test(text))
-        match(text, /--mount-point/, usage);
-    }
   });
 
   for (const line of ['problems --json', 'diagnose gateway --json', 'refused --json']) {

@@ -101,6 +101,18 @@ test('devices that return under made-up identifiers count once, however often th
   equal(missing(world), 4, 'a client that has a session is no stand-in');
 });
 
+test('web pages are no devices, whether they are open or vanish', async () => {
+  const world = await TenantWorld.start();
+  await endAll(world, await steady(world, numbers(4)), 'break their connections');
+  world.isWebSocket = true;
+  const pages = await steady(world, named('page-', 20));
+  await world.clock.advance(600_000);
+  const expected = [{ mountPoint: 't/a/', isSlowed: false, missing: 4, connections: 0 }];
+  equal(missing(world), 4);
+  await endAll(world, pages, 'break their connections');
+  deepEqual(world.first.tenants.states(), expected);
+});
+
 test('a retired device stops counting when its session is ended, or after a day', async () => {
   const world = await TenantWorld.start();
   await endAll(world, await steady(world, numbers(8), lasting), 'break their connections');

@@ -33,6 +33,8 @@ export const lasting: Partial<ConnectPacket> = {
 
 export class TenantWorld extends MeshWorld {
   entrance: EntranceOptions = { mountPoint, mountResponseTopics: true };
+  /** The clients that join from now on come through a WebSocket. */
+  isWebSocket = false;
   #rules: readonly ClientLimitRule[] = [];
 
   /** @param limits for each tenant */
@@ -70,6 +72,7 @@ export class TenantWorld extends MeshWorld {
     connect: Partial<ConnectPacket> = {},
   ): Promise<RawClient & { readonly connack: ConnackPacket }> {
     const [near, far] = memoryPair(this.clock.defer);
+    if (this.isWebSocket) Object.defineProperty(far, 'kind', { value: 'ws' });
     this.brokers.get(homeOf(this.map, clientId))!.entrance(this.entrance)(far);
     const client = new RawClient(near, { clock: this.clock });
     const connack = await client.connect({ clientId, username, keepAlive: 0, ...connect });

@@ -124,7 +124,6 @@ function hits(): readonly Hit[] {
   const ofPages = groups.flatMap(group =>
     group.pages
       .filter(({ within, isOffered }) => within === undefined || isOffered)
-      .filter(({ path }) => isOpenToUser(path))
       .filter(({ title }) => title.toLowerCase().includes(asked))
       .map(({ title, path }) => ({
         icon: group.icon,
@@ -165,7 +164,7 @@ function hits(): readonly Hit[] {
     ...matches.value,
     ...(isFilter ? [follow, inPayloads] : ofName),
     inManual,
-  ]);
+  ]).filter(({ link }) => isOpenToUser(link.slice(1).split('?')[0]));
 }
 
 export function Palette() {

@@ -1,4 +1,5 @@
 /** Names the places that may keep a tenant's data after its removal, and says when the data goes. */
+import { splitName } from '@godwit/broker/internal';
 import type { AdminSystem } from '../../admin-system.ts';
 import { durationText } from '../../alarms/duration-text.ts';
 
@@ -62,7 +63,10 @@ function* ofAccess(
         `they expire or you revoke them at their source${advice}`,
       ];
   }
-  if (broker.clientLimits.some(({ kind, value }) => kind === 'mountPoint' && value === mountPoint))
+  const tenants = broker.clientLimits.map(({ kind, value }) =>
+    kind === 'mountPoint' ? value : splitName(value)[1],
+  );
+  if (tenants.includes(mountPoint))
     yield ['limit', 'the client limits of this mount point', 'you remove them'];
 }
 

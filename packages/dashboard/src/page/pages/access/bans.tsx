@@ -12,8 +12,7 @@ import { Empty } from '../../parts/states.tsx';
 import { TextField } from '../../parts/text-field.tsx';
 import { place } from '../../router.ts';
 import { mayGrant } from '../../session.ts';
-import { chosenTenant, InTenant } from '../clients/client-name.tsx';
-import { TenantChoice, tenantIn } from '../clients/tenant-choice.tsx';
+import { InTenant, TenantChoice, tenantIn } from '../tenant-choice.tsx';
 
 const columns = (lift: (ban: Ban) => Promise<void>): readonly Column<Ban>[] => [
   {
@@ -155,7 +154,7 @@ function BanForm({ changed }: { readonly changed: () => void }) {
         isRequired
         isVerbatim
       />
-      {chosen.value !== 'address' && <TenantChoice initial={chosenTenant()} />}
+      {chosen.value !== 'address' && <TenantChoice initial={asked.get('tenant') ?? undefined} />}
       <label class="field">
         For
         <select name="seconds">

@@ -67,6 +67,7 @@ export function causeProblems(
 
 function Clients({ cause, filter }: { readonly cause: Cause; readonly filter: Filter }) {
   const { id: causeId, clients, count, isLowerBound, detail, latest } = cause;
+  const below = filter.mountPoint?.endsWith('/') ? filter.mountPoint : '';
   const [limit, setLimit] = useState(firstRows);
   // A large cause's list of clients is not refreshed, because it would change too fast to read.
   const everyMs = clients > firstRows ? 0 : refreshMs;
@@ -87,7 +88,9 @@ function Clients({ cause, filter }: { readonly cause: Cause; readonly filter: Fi
         detail.startsWith('schema') &&
         mayRead.value && (
           <p>
-            <a href={linkTo('/live', { filter: '$rejected/#' })}>Watch the refused payloads</a>
+            <a href={linkTo('/live', { filter: `$rejected/${below}#` })}>
+              Watch the refused payloads
+            </a>
           </p>
         )}
       <Listed list={list} none="The record no longer has its clients.">

@@ -1,8 +1,8 @@
 /** Links to clients and their tenants, and the filter of a list by tenant. */
 import type { ClientRef, Session } from '../../api/answers.ts';
-import type { Query } from '../../format/query.ts';
 import { linkTo, place, refine } from '../../router.ts';
 import { mountPoints, ownTenant } from '../../session.ts';
+import { tenantQuery } from '../tenant-choice.tsx';
 
 export function userOf({ connection, departure, owner }: Session): string | null {
   return (connection ?? departure)?.username ?? owner;
@@ -12,22 +12,9 @@ export function clientLink({ clientId, mountPoint }: ClientRef): string {
   return linkTo('/client', { id: clientId, ...tenantQuery(mountPoint) });
 }
 
-/** Names a tenant in a link. An empty parameter stands for the clients without one. */
-export function tenantQuery(mountPoint: string | undefined): Query {
-  return { tenant: mountPoint === '' ? null : mountPoint };
-}
-
 /** The mount point that selects exactly this session's tenant; undefined on a broker without tenants. */
 export function exactTenant({ mountPoint }: Session): string | undefined {
   return mountPoint ?? (mountPoints.value.length > 0 ? '' : undefined);
-}
-
-/** Follows the name in a ban or a limit, if that holds in only one tenant. */
-export function InTenant({ mountPoint }: Pick<ClientRef, 'mountPoint'>) {
-  if (mountPoint === undefined) return null;
-  return (
-    <span class="quiet small"> {mountPoint ? `in ${mountPoint}` : 'outside the tenants'}</span>
-  );
 }
 
 /** Tells the rows of clients apart. */

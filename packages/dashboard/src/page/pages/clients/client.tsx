@@ -15,16 +15,10 @@ import { Failed, Loading } from '../../parts/states.tsx';
 import { goTo, linkTo, place } from '../../router.ts';
 import { mayRead, mayWrite } from '../../session.ts';
 import { Fold } from '../fold.tsx';
+import { tenantQuery } from '../tenant-choice.tsx';
 import { ClientAttributes } from './client-attributes.tsx';
 import { ClientDepartures } from './client-departure.tsx';
-import {
-  chosenTenant,
-  clientKey,
-  exactTenant,
-  TenantLink,
-  tenantQuery,
-  userOf,
-} from './client-name.tsx';
+import { chosenTenant, clientKey, exactTenant, TenantLink, userOf } from './client-name.tsx';
 import { ClientTrace } from './client-trace.tsx';
 import { protocolNames } from './protocol-names.ts';
 import { RefusalsOf } from './refused.tsx';

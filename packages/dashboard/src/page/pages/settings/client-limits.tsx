@@ -13,8 +13,7 @@ import { type SimpleColumn, SimpleTable } from '../../parts/simple-table.tsx';
 import { TextField } from '../../parts/text-field.tsx';
 import { linkTo, place } from '../../router.ts';
 import { mayWrite } from '../../session.ts';
-import { chosenTenant, InTenant, tenantQuery } from '../clients/client-name.tsx';
-import { TenantChoice, tenantIn } from '../clients/tenant-choice.tsx';
+import { InTenant, TenantChoice, tenantIn, tenantQuery } from '../tenant-choice.tsx';
 
 const path = '/client-limits';
 const kinds: Readonly<Record<string, string>> = {
@@ -97,7 +96,7 @@ export function ClientLimits() {
   const asked = {
     kind: (query.get('kind') ?? 'clientId') as Rule['kind'],
     value: query.get('value') ?? '',
-    mountPoint: chosenTenant(),
+    mountPoint: query.get('tenant') ?? undefined,
   };
   const rule = list.data?.items.find(one => keyOf(one) === keyOf(asked)) ?? asked;
   const remove = async (body: Rule): Promise<void> => {

@@ -1,7 +1,7 @@
 /** A server on two homes whose customers north and south each have a client `gateway`. */
 import { argon2Hash } from '@godwit/auth';
 import type { MqttClient } from 'mqtt';
-import { Site } from './site.ts';
+import { Site } from '../site.ts';
 
 export const password = 'p'.repeat(22);
 export const [north, south] = ['tenants/north/', 'tenants/south/'];

@@ -1,11 +1,25 @@
-/** The field that confines a ban or a limit to one tenant. */
+/** The field, the label and the link parameter that confine an action to one tenant. */
 import { useSignal } from '@preact/signals';
-import { call } from '../../api/request.ts';
-import { useResource } from '../../live/resource.ts';
-import { mountPoints } from '../../session.ts';
+import { call } from '../api/request.ts';
+import type { Query } from '../format/query.ts';
+import { useResource } from '../live/resource.ts';
+import { mountPoints } from '../session.ts';
 
 /** No mount point has a wildcard. */
 const all = '#';
+
+/** Names a tenant in a link. An empty parameter stands for the clients without one. */
+export function tenantQuery(mountPoint: string | undefined): Query {
+  return { tenant: mountPoint === '' ? null : mountPoint };
+}
+
+/** Follows the name in a ban or a limit, if that holds in only one tenant. */
+export function InTenant({ mountPoint }: { readonly mountPoint: string | undefined }) {
+  if (mountPoint === undefined) return null;
+  return (
+    <span class="quiet small"> {mountPoint ? `in ${mountPoint}` : 'outside the tenants'}</span>
+  );
+}
 
 /** The mount point in a form with a {@link TenantChoice}; undefined for all tenants. */
 export function tenantIn(fields: FormData): string | undefined {
