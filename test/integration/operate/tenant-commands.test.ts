@@ -26,7 +26,7 @@ suite('commands for one tenant', () => {
     const isOver = trace.then(() => true);
     const gateways = [await site.device('south'), await site.device('north')];
     // The command does not say when it begins to listen.
-    while (!(await Promise.race([isOver, false])))
+    while (!(await Promise.race([isOver, Promise.resolve(false)])))
       for (const gateway of gateways) await gateway.publishAsync('x', '', { qos: 1 });
     const lines = (await trace).trim().split('\n');
     deepEqual([...new Set(lines.map(line => JSON.parse(line).mountPoint))], [north]);

@@ -111,8 +111,7 @@ export class SessionOpener {
     const { session, isResumed } = this.#session(connection, checks, isClean, expirySeconds);
     connection.session = session;
     checks.refreshAttributes(session);
-    const isChanged = this.#update(session, connection, checks, expirySeconds);
-    if (session.tenant !== undefined) joinTenant(connection, session.tenant, isFirst);
+    const isChanged = this.#update(session, connection, checks, expirySeconds, isFirst);
     if (packet.will !== undefined && !checks.dropsWill)
       this.#keepWill(connection, packet.will, admission, checks);
     // 3.1 has no Session Present
@@ -164,6 +163,7 @@ export class SessionOpener {
     connection: Connection,
     { owner, realm }: ConnectChecks,
     expirySeconds: number,
+    isFirst: boolean,
   ): boolean {
     const { attributes, metrics, sessions } = this.#context;
     const before = attributes.of(session);
@@ -182,6 +182,7 @@ export class SessionOpener {
     sessions.place(session, realm === session.mountPoint ? session.mountPoint : realm);
     connection.applyLimits();
     session.expirySeconds = expirySeconds;
+    if (session.tenant !== undefined) joinTenant(connection, session.tenant, isFirst);
     return isChanged;
   }
 

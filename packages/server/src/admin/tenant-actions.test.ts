@@ -118,7 +118,7 @@ async function backlog({ id, own, other }: Pair, isOffline: boolean): Promise<vo
   for (const tenant of isOffline ? [north, south] : [])
     await ask('DELETE', `/clients/${id}/connection?mountPoint=${tenant}`);
   const { broker } = homes.servers[homes.homeOf(id)];
-  for (const tenant of [south, north]) await broker.publish(tenant + id, 'x', { qos: 1 });
+  for (const tenant of [south, north]) broker.publish(tenant + id, 'x', { qos: 1 });
 }
 
 /** The data of each event in a stream. */

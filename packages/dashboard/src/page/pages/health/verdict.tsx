@@ -92,6 +92,8 @@ export function Verdict({ status, mountPoint }: Props) {
   );
   const causes = record.data?.items.filter(({ isSolved }) => !isSolved) ?? [];
   const lost = record.data?.lost;
+  const isLosing = lost && isUnsteady(lost) && !isOutage(lost, current);
+  const losses = isLosing ? [lostProblem(lost, record.reload, mountPoint)] : [];
   const startedAtMs = status ? nowMs - 1000 * status.uptimeSeconds : 0;
   const {
     open = [],
@@ -106,12 +108,7 @@ export function Verdict({ status, mountPoint }: Props) {
         ),
       ),
       ...recentAlarms(history.data?.items ?? [], nowMs, startedAtMs).map(endedProblem),
-      ...[
-        ...causeProblems(causes, record.reload, { mountPoint }),
-        ...(lost && isUnsteady(lost) && !isOutage(lost, current)
-          ? [lostProblem(lost, record.reload, mountPoint)]
-          : []),
-      ].sort(byClients),
+      ...[...causeProblems(causes, record.reload, { mountPoint }), ...losses].sort(byClients),
       ...(behind ?? []).map(behindProblem),
     ],
     ({ tone, mutedUntilMs }) => (tone === 'past' ? 'earlier' : mutedUntilMs ? 'muted' : 'open'),
