@@ -33,10 +33,7 @@ export class Assembly {
     const { engine } = options;
     const context = newContext(options);
     this.context = context;
-    const acksFromMemory = [options, ...(options.ackRules ?? [])].every(
-      ({ ack }) => ack === 'memory',
-    );
-    this.readers = new ReaderTable(context, options.readers ?? {}, acksFromMemory);
+    this.readers = new ReaderTable(context, options.readers ?? {});
     for (const ban of options.bans ?? []) context.admission.bans.add(ban);
     this.publisher = new LocalPublisher(context);
     this.#delayed = new DelayedMessages(context);

@@ -49,8 +49,6 @@ export interface QueueReaderParts {
   readonly stream: Stream;
   readonly cache: ChunkCache;
   readonly share: Readonly<ReaderShare>;
-  /** The engine autosaves, and no topic has a rule that asks for more. */
-  readonly leavesToAutosave: boolean;
 }
 
 /** The stream or work queue that a reader keeps the messages for. */
@@ -321,7 +319,7 @@ export class QueueReader implements Reader, Receiver, SessionReader {
     options: { timesMs?: readonly number[]; evicts?: boolean; usesKeeping?: boolean } = {},
   ): Promise<number> {
     const { timesMs, evicts = false, usesKeeping = false } = options;
-    const { durability, durable, leavesToAutosave } = this.#parts;
+    const { durability, durable } = this.#parts;
     let [count, needsSync] = [0, false];
     for (const message of messages) {
       if (durable.isOver || !(evicts || this.#hasRoomFor(message.size))) break;
@@ -331,7 +329,7 @@ export class QueueReader implements Reader, Receiver, SessionReader {
       durability.acceptor.arrivalMs = 0;
       if (!isKept) break;
       count += 1;
-      needsSync ||= keeping === 'sync' || (keeping === 'save' && !leavesToAutosave);
+      needsSync ||= keeping === 'sync' || keeping === 'save';
     }
     if (needsSync) await new Promise<void>(resolve => durability.engine.accepts.settle(resolve));
     return count;

@@ -62,21 +62,12 @@ export class ReaderTable implements Readers {
   readonly #rows = new Map<string, Row>();
   readonly #cache = new ChunkCache(cachedBytesMax);
   readonly #share: ReaderShare;
-  readonly #acksFromMemory: boolean;
   /** Runs the changes one at a time; null until the stored readers are restored. */
   #changes: Serializer | null = null;
 
-  /**
-   * @param acksFromMemory all topics have the acknowledgement level `memory`
-   * @throws RangeError for a bad name or option
-   */
-  constructor(
-    context: ReaderContext,
-    initial: Readonly<Record<string, ReaderOptions>>,
-    acksFromMemory: boolean,
-  ) {
+  /** @throws RangeError for a bad name or option */
+  constructor(context: ReaderContext, initial: Readonly<Record<string, ReaderOptions>>) {
     this.#context = context;
-    this.#acksFromMemory = acksFromMemory;
     this.#initial = initial;
     this.#share = shareAmong(1, context.memory);
     context.memory.addCache(bytesMax => this.#cache.fit(bytesMax));
@@ -202,9 +193,7 @@ export class ReaderTable implements Readers {
     // A flow reads in order, so it needs only the chunk that it read last.
     const cache = key.startsWith('flow/') ? new ChunkCache(0) : this.#cache;
     const parts = { clock, durability: durability!, durable: durableOf(session)!, stream, cache };
-    const leavesToAutosave = this.#acksFromMemory && durability!.engine.accepts.autosaves === true;
-    const { clientId } = session;
-    const reader = new QueueReader({ ...parts, clientId, share: this.#share, leavesToAutosave });
+    const reader = new QueueReader({ ...parts, clientId: session.clientId, share: this.#share });
     if (key.startsWith('flow/')) reader.readerName = key.slice('flow/'.length);
     const row = { session, reader, subscriptions: [] };
     this.#rows.set(key, row);

@@ -26,7 +26,7 @@ export interface ReaderOptions extends Partial<ReaderBounds> {
  * How a reader keeps one message.
  *
  * - `sync`: on the disk, before the message can be read. This is the default.
- * - `save`: on the disk, but QoS 0 shares a later sync, and with autosave `add` waits for no sync.
+ * - `save`: on the disk, but a published message with QoS 0 shares a later sync.
  * - `memory`: in memory, so the end of the broker loses it. Beyond 4 MiB, this counts as `sync`.
  * - `skip`: not at all.
  */
