@@ -39,7 +39,6 @@ async function pass(
 }
 
 const autosave = { autosaveMs: 60_000 };
-const diskRule = { ...autosave, ackRules: [{ filter: 'door', ack: 'disk' }] } as const;
 
 for (const [name, flow, qos, retain, options, cost] of [
   ['QoS 0 inwards', inbound, 0, false, {}, 'nothing'],
@@ -47,8 +46,7 @@ for (const [name, flow, qos, retain, options, cost] of [
   ['retained QoS 0 inwards with autosave', inbound, 0, true, autosave, 'nothing'],
   ['QoS 1 inwards', inbound, 1, false, {}, 'a sync'],
   ['QoS 1 inwards with only ack = "memory"', inbound, 1, false, { ack: 'memory' }, 'a sync'],
-  ['QoS 1 inwards with autosave', inbound, 1, false, autosave, 'nothing'],
-  ['QoS 1 inwards with autosave and a rule for the disk', inbound, 1, false, diskRule, 'a sync'],
+  ['QoS 1 inwards with autosave', inbound, 1, false, autosave, 'a sync'],
   ['QoS 2 inwards with autosave', inbound, 2, false, autosave, 'a sync'],
   ['QoS 0 outwards', outbound, 0, false, {}, 'nothing'],
   ['retained QoS 0 outwards', outbound, 0, true, {}, 'no sync'],
@@ -69,6 +67,24 @@ for (const [name, flow, qos, retain, options, cost] of [
     equal(now.syncs - syncs >= 10 ? 'a sync' : writes, cost);
     deepEqual([world.status.counts.done, world.status.waitingMessages], [11, 0]);
   });
+}
+
+for (const [name, url] of [
+  ['bridge', bridgeUrl],
+  ['flow', 'mqtt://far'],
+]) {
+  for (const qos of [1, 2] as const) {
+    test(`with autosave, a crash loses no QoS ${qos} message that a ${name} has taken in`, async () => {
+      const world = await start(inbound, { ...autosave, url });
+      for (const text of '123') {
+        await pass(world, inbound, [text], qos, true);
+        await world.restart();
+        await world.drained();
+        const found = await world.run(world.broker.inspector.findRetained('in/b'));
+        equal(`${Buffer.from(found?.payload ?? [])}`, text);
+      }
+    });
+  }
 }
 
 test('stored and unstored messages keep their order, and a crash loses only the unstored', async () => {

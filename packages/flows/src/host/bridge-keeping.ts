@@ -15,7 +15,8 @@ export function keepingOf(
   target: TargetState,
 ): Keeping {
   const qos = Math.min(flow.qos ?? message.qos, message.qos);
-  if (parseEndpoint(flow.from).remote !== null) return (['memory', 'save', 'sync'] as const)[qos];
+  // The remote forgets a message that is acknowledged, so even autosave must not delay its sync.
+  if (parseEndpoint(flow.from).remote !== null) return qos === 0 ? 'memory' : 'sync';
   const skips = flow.whenOffline === 'skip' || (flow.whenOffline === 'skip-qos0' && qos === 0);
   if (!skips) return 'sync';
   if (!(flow.retain ?? message.retain)) return target === 'down' ? 'skip' : 'memory';

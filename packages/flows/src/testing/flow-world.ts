@@ -176,7 +176,6 @@ export class FlowWorld {
   url = 'file:///unused';
   autosaveMs = 0;
   ack: BrokerOptions['ack'] = 'disk';
-  ackRules: BrokerOptions['ackRules'] = [];
   isCurrent = true;
   /** The next runs, this many, break down as if their thread had died. */
   breakdowns = 0;
@@ -215,7 +214,7 @@ export class FlowWorld {
       after: (delayMs, call) => this.clock.after(delayMs, guarded(call)),
       defer: call => this.clock.defer(guarded(call)),
     };
-    const { random, dataId, autosaveMs, ackRules } = this;
+    const { random, dataId, autosaveMs } = this;
     this.disk.powerCut();
     const data = await this.run(DataDirectory.open(this.disk));
     const limits = { segmentBytes: 262_144 };
@@ -231,15 +230,7 @@ export class FlowWorld {
     this.engine = engine;
     const readers = readersOf({ flows: this.#list });
     const ack = autosaveMs > 0 ? 'memory' : this.ack;
-    this.broker = new Broker({
-      engine,
-      clock,
-      random,
-      readers,
-      ack,
-      ackRules,
-      memoryBytes: () => 0,
-    });
+    this.broker = new Broker({ engine, clock, random, readers, ack, memoryBytes: () => 0 });
     await this.run(this.broker.start());
     const runner = localRunner(clock, () => this.remote);
     this.flows = await this.run(
