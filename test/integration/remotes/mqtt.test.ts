@@ -1,7 +1,8 @@
 /** Another MQTT broker as a target and a source, against the real Mosquitto. */
 import assert from 'node:assert/strict';
-import { createServer } from 'node:net';
+import { createServer, type Socket } from 'node:net';
 import { after, before, describe, test } from 'node:test';
+import { systemClock } from '@godwit/runtime';
 import { eventually } from '@godwit/testkit';
 import { Fixture } from '@godwit/testkit/fixture';
 import { mosquittoMissing } from '@godwit/testkit/mosquitto';
@@ -257,4 +258,42 @@ test('of two remotes with one exact identifier, the source works and the target 
   assert.deepEqual([up.status().waitingMessages, down().lastError], [3, null]);
   await apply(false);
   await up.until(flow => flow.counts.done === 3);
+});
+
+test('a bridge reads and sends a flood in short turns of the event loop', async () => {
+  await using fixture = new Fixture();
+  const sockets: Socket[] = [];
+  const server = createServer(socket => {
+    const packets = parser().on('packet', ({ cmd, messageId }) => {
+      if (cmd === 'connect')
+        socket.write(generate({ cmd: 'connack', returnCode: 0, sessionPresent: false }));
+      if (cmd === 'subscribe') socket.write(generate({ cmd: 'suback', messageId, granted: [0] }));
+    });
+    sockets.push(socket.on('error', () => {}).on('data', bytes => packets.parse(bytes as Buffer)));
+  });
+  const options = 'version=3.1.1&bridge=true&tryPrivate=false&qos=0';
+  const bridge = { url: `mqtt://127.0.0.1:${await listenLocally(fixture, server)}?${options}` };
+  await using source = await openSource(bridge, 'down');
+  const flags = { qos: 0, dup: false, retain: false } as const;
+  const reading = generate({ cmd: 'publish', topic: 'down', payload: 'x', ...flags });
+  sockets[0].write(Buffer.concat(Array(900).fill(reading)));
+  for (let count = 0; count < 900; ) {
+    const batch = (await source.read())!;
+    assert.ok(batch.length <= 128, `${batch.length} messages were read in one turn`);
+    await source.done(batch);
+    count += batch.length;
+  }
+
+  await using target = await openTarget(bridge, 'up');
+  const sent = new Set<number>();
+  const noted = (n: number) => ({ get: () => sent.add(n) && {} });
+  const records = range(1, 900).map(n =>
+    Object.defineProperty(recordOf('up', n), 'properties', noted(n)),
+  );
+  const writing = target.append(...records);
+  for (let before = 0; before < 900; before = sent.size) {
+    await new Promise<void>(next => systemClock.defer(next));
+    assert.ok(sent.size - before <= 256, `${sent.size - before} messages were sent in one turn`);
+  }
+  assert.deepEqual(await writing, []);
 });

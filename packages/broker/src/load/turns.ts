@@ -7,7 +7,14 @@ import type { DatelessClock, Timer } from '@godwit/runtime';
 import type { Metrics } from '../metrics/metrics.ts';
 
 /** Estimated cost of expensive operations. All work is counted in microseconds of CPU time. */
-export const Work = { subscribe: 8, unsubscribe: 4, retain: 3, retained: 1, mismatch: 8 } as const;
+export const Work = {
+  subscribe: 8,
+  unsubscribe: 4,
+  retain: 3,
+  retained: 1,
+  mismatch: 8,
+  encode: 6,
+} as const;
 /** Cost of looking up a topic's subscribers. */
 const topicWork = 3;
 /** Right shifts that convert bytes read and property bytes to microseconds. */

@@ -1,5 +1,5 @@
 /** `publishDurably` counts only the messages that a crash cannot lose. */
-import { deepEqual, equal, match } from 'node:assert/strict';
+import { deepEqual, equal, match, ok } from 'node:assert/strict';
 import { test } from 'node:test';
 import { durableWorld } from '../testing/durable-world.ts';
 import { textsAt } from '../testing/mesh-clients.ts';
@@ -65,4 +65,18 @@ test('a call that need not wait for QoS 0 still waits for QoS 1, and for a disk 
     await world.sync();
   }
   deepEqual(waits, [false, true, true]);
+});
+
+test('a call as a client leaves other clients their turns, and ends when the broker closes', async () => {
+  let count = 0;
+  const world = await durableWorld({ hooks: { onPublish: () => void count++ } }, true);
+  const many = Array(1000).fill({ ...good, qos: 0 });
+  const whole = world.broker.publishDurably(many, false);
+  ok(count > 100 && count < 200, `${count} messages in the first turn`);
+  await world.settle();
+  deepEqual(await whole, { count: 1000, fault: null });
+  const cut = world.broker.publishDurably(Array(50).fill(many).flat(), false);
+  void world.broker.close();
+  await world.settle();
+  ok((await cut).count < 50_000);
 });

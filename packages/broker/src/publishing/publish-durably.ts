@@ -4,6 +4,7 @@ import { publishedMessage } from '../hooks/hook-arguments.ts';
 import type { HookRunner } from '../hooks/hook-runner.ts';
 import type { AsyncHooks } from '../hooks/hooks.ts';
 import type { MemoryBudget } from '../load/memory-budget.ts';
+import { receiversPerTurn, type Turns, Work } from '../load/turns.ts';
 import { encodeMessage, type MessageInit } from '../message/encode-message.ts';
 import {
   admitsTopic,
@@ -26,6 +27,7 @@ import {
 export interface DurablePublishContext extends DistributeContext, ControlContext {
   readonly limits: Limits;
   readonly memory: MemoryBudget;
+  readonly turns: Turns;
   readonly features: Features;
   readonly hooks: AsyncHooks;
   readonly hookRunner: HookRunner;
@@ -54,7 +56,8 @@ const checkedMsMax = 20;
 
 /**
  * @param isChecked the messages passed their routes' steps when they arrived
- * @param waitsForQos0 with false, QoS 0 passes a full disk, and waits only for one that has fallen behind
+ * @param waitsForQos0 with false, the caller is treated as a client: it takes turns with the others,
+ *   and its QoS 0 passes a full disk, and waits only for one that has fallen behind
  */
 export async function publishDurably(
   context: DurablePublishContext,
@@ -62,14 +65,26 @@ export async function publishDurably(
   isChecked = false,
   waitsForQos0 = true,
 ): Promise<PublishedDurably> {
-  const { durability, homes } = context;
+  const { durability, homes, turns } = context;
   const starting = homes?.waitForStart();
   if (starting) await starting;
   let count = 0;
   let fault: string | null = null;
   const batch: Batch = { behind: new Set(), isChecked, waitsForQos0, checkedMs: 0 };
   try {
-    while (count < messages.length && publish(context, messages[count], batch)) count += 1;
+    for (; count < messages.length; count += 1) {
+      if (!waitsForQos0) {
+        turns.begin(batch, messages[count].payload.length);
+        if (turns.isOver) {
+          await new Promise<void>(go => void turns.wait(go));
+          // The broker has closed or failed meanwhile.
+          if (context.hookRunner.isStopped) break;
+          turns.begin(batch, 0);
+        }
+        turns.add(Work.encode);
+      }
+      if (!publish(context, messages[count], batch)) break;
+    }
   } catch (error) {
     if (!(error instanceof RangeError)) throw error;
     fault = error.message;
@@ -117,6 +132,7 @@ function publish(context: DurablePublishContext, init: MessageInit, batch: Batch
     // The hook may have enlarged the message, or filled a queue with messages of its own.
     if (hooks.interceptPublish && isBlocked(context, message, route)) return false;
   }
+  if (!batch.waitsForQos0 && route.subscriptions.length >= receiversPerTurn) context.turns.end();
   const waiting = catchingUp(context, route);
   if (waiting !== null) batch.behind.add(waiting);
   message.startExpiry(clock.steadyMs());

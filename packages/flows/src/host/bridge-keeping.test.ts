@@ -2,6 +2,7 @@
 import { deepEqual, equal, ok } from 'node:assert/strict';
 import { test } from 'node:test';
 import type { FlowSettings } from '../config/settings.ts';
+import { Rule } from '../rules/rule.ts';
 import { FlowWorld } from '../testing/flow-world.ts';
 import { keepingOf } from './bridge-keeping.ts';
 
@@ -156,6 +157,21 @@ test('beyond 4 MiB, the messages for a stalled remote go to the disk, and all ar
   equal(world.status.waitingMessages, 0);
 });
 
+test('a bridge applies its rule to a backlog in short turns', async t => {
+  const world = await start(outbound);
+  const { mock } = t.mock.method(Rule.prototype, 'apply');
+  const counts = [0];
+  const turn = (): void => {
+    counts.push(mock.callCount());
+    if (mock.callCount() < 1000 && counts.length < 100) world.clock.defer(turn);
+  };
+  for (let n = 0; n < 1000; n += 1) world.broker.publish('a/b', 'x');
+  turn();
+  await world.drained();
+  const most = Math.max(...counts.slice(1).map((count, at) => count - counts[at]));
+  ok(counts.at(-1) === 1000 && most <= 200, `${counts}`);
+});
+
 test('the key retain decides whether a message is a state', () => {
   const flow = { name: 'f', ...outbound, whenOffline: 'skip' } as const;
   equal(keepingOf({ ...flow, retain: true }, { qos: 0, retain: false }, 'down'), 'save');
@@ -164,7 +180,7 @@ test('the key retain decides whether a message is a state', () => {
   equal(keepingOf(flow, { qos: 0, retain: false }, 'starting'), 'memory');
 });
 
-test('a flood comes in without the disk, and leaves clients a turn after each 100 messages', async () => {
+test('a flood comes in without the disk, and leaves clients their turns', async () => {
   const world = await start(inbound);
   const { bytesWritten } = world.engine.stats;
   const record = {
@@ -176,12 +192,12 @@ test('a flood comes in without the disk, and leaves clients a turn after each 10
   } as const;
   world.remote.batchSize = 1000;
   world.remote.outbox.push(...Array(10_000).fill(record));
-  let [seen, most] = [1, 0];
+  let [seen, most, published] = [0, 0, 0];
+  void world.broker.subscribe('in/#').each(() => published++);
   world.remote.onRead = () => {
     const turn = (): void => {
-      const { done } = world.status.counts;
-      [seen, most] = [done, Math.max(most, done - seen)];
-      if (done < 10_001) world.clock.defer(turn);
+      [seen, most] = [published, Math.max(most, published - seen)];
+      if (published < 10_000) world.clock.defer(turn);
     };
     world.remote.onRead = undefined;
     turn();

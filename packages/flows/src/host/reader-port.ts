@@ -8,6 +8,7 @@ import { defaultBytesMax, type FlowSettings } from '../config/settings.ts';
 import type { StoredBirths } from '../decode/decoder.ts';
 import { lastNumberOfSiteId, numberOfSiteId, siteIdOf } from '../remotes/mqtt/site-marks.ts';
 import type { BatchBounds, Position, Role } from '../remotes/remote.ts';
+import { nextTurn } from '../remotes/turns.ts';
 import { parseEndpoint } from '../rules/endpoint.ts';
 import type { DeadLetter, FlowCounts, FlowJob, FlowPort, Outage, Start } from '../run/flow-port.ts';
 import { decodeMessage, type TimedBatch } from '../run/queued-message.ts';
@@ -53,8 +54,8 @@ const latestBytesMax = 65_536;
 /** Upper bounds on one read for a large batch, so that clients get their turn in between. */
 const stepMessagesMax = 5000;
 const stepBytesMax = 1024 * 1024;
-/** The messages that a bridge brings in before clients get their turn, if it shares their thread. */
-const turnMessagesMax = 100;
+/** A bridge's source waits one turn at most for this many messages, while its target is behind. */
+const awaitedMessagesPerTurn = 32;
 /** The memory of a record beside its bytes, and the copies of a batch while it is encoded. */
 const [recordBytes, batchCopies] = [2000, 8];
 
@@ -78,8 +79,6 @@ export class ReaderPort implements FlowPort {
   #reads = new AbortController();
   readonly #refill: RetainedRefill;
   readonly #isBridge: boolean;
-  /** The flow is a bridge's way in, and may run on the broker's thread. */
-  readonly #takesTurns: boolean;
   #target: TargetState = 'starting';
   #warnedAt = -1;
   #keepsPositions = false;
@@ -88,7 +87,6 @@ export class ReaderPort implements FlowPort {
   constructor(parts: FlowParts, job: FlowJob, stop: AbortSignal) {
     const { flow, source, target } = job;
     this.#parts = parts;
-    this.#takesTurns = job.needsNoThread === true && target === null;
     this.#flow = flow;
     this.#stop = stop;
     this.#refill = new RetainedRefill(parts, parseEndpoint(flow.from).place, stop);
@@ -139,8 +137,7 @@ export class ReaderPort implements FlowPort {
   async read(messagesMax: number, bytesMax: number): Promise<TimedBatch | null> {
     const parts = this.#parts;
     const { signal } = this.#reads;
-    const count = this.#takesTurns ? Math.min(messagesMax, turnMessagesMax) : messagesMax;
-    const batch = await parts.reader.read(count, bytesMax, signal);
+    const batch = await parts.reader.read(messagesMax, bytesMax, signal);
     while (!parts.isCurrent() && !signal.aborted) await sleep(parts.clock, pollMs, signal);
     if (batch === null || signal.aborted) return null;
     const packet = batch.bytes.subarray(batch.ends.at(-2));
@@ -150,7 +147,7 @@ export class ReaderPort implements FlowPort {
     parts.sentUpTo = Math.max(parts.sentUpTo, batch.numbers.at(-1)!);
     const hasMore = parts.reader.stats.lastNumber > batch.numbers.at(-1)!;
     // A bridge may run on the broker's thread, where clients need their turn between its batches.
-    if (hasMore && this.#isBridge) await new Promise<void>(resolve => parts.clock.defer(resolve));
+    if (hasMore && this.#isBridge) await nextTurn(parts.clock);
     return { ...withSteadyTimes(batch, parts.reader, parts.clock), hasMore };
   }
 
@@ -179,7 +176,7 @@ export class ReaderPort implements FlowPort {
       messagesMax -= batch.ends.length;
       bytesMax -= batch.bytes.length;
       if (messagesMax <= 0 || bytesMax <= 0 || batch.numbers.at(-1)! >= lastNumber) return batches;
-      await new Promise<void>(resolve => clock.defer(resolve));
+      await nextTurn(clock);
     }
     return [];
   }
@@ -273,9 +270,9 @@ export class ReaderPort implements FlowPort {
   async add(messages: readonly MessageInit[]): Promise<number> {
     const { reader, clock, isCurrent } = this.#parts;
     // Without a sync to wait for, a bridge's source would outrun its target.
-    const turnsMax = this.#isBridge ? messages.length / turnMessagesMax : 0;
+    const turnsMax = this.#isBridge ? messages.length / awaitedMessagesPerTurn : 0;
     for (let turn = 0; turn < turnsMax && reader.stats.waitingMessages > 0; turn += 1)
-      await new Promise<void>(resolve => clock.defer(resolve));
+      await nextTurn(clock);
     return await reader.add(isCurrent() ? messages : [], true);
   }
 

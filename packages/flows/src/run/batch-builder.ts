@@ -5,6 +5,7 @@ import type { FlowSettings } from '../config/settings.ts';
 import type { Decoded, Decoder } from '../decode/decoder.ts';
 import { wireBytesOf } from '../remotes/link-speed.ts';
 import type { FlowRecord, Position } from '../remotes/remote.ts';
+import { isTurnOver, nextTurn } from '../remotes/turns.ts';
 import type { Rule, Sent } from '../rules/rule.ts';
 import type { Throttle } from '../rules/throttle.ts';
 import type { Start } from './flow-port.ts';
@@ -54,6 +55,8 @@ export interface RuleParts {
   readonly throttle: Throttle;
   readonly marks: LoopMarks;
   readonly clock: Clock;
+  /** The flow may run on the broker's thread. */
+  readonly takesTurns?: boolean | undefined;
 }
 
 /** Builds the batches of one connection. */
@@ -130,6 +133,7 @@ export class BatchBuilder {
       const [part, at] = [this.#unbuilt[0], this.#nextIndex];
       this.#nextIndex = (at + 1) % part.numbers.length;
       if (this.#nextIndex === 0) this.#unbuilt.shift();
+      if (this.#parts.takesTurns && isTurnOver(at)) await nextTurn(this.#parts.clock);
       const number = part.numbers[at];
       // Without positions the time is the message's own, so a repeat has the same id.
       const timeMs = Math.max(part.timesMs[at], this.#latestMs(number));

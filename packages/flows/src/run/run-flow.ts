@@ -69,7 +69,8 @@ async function runTarget(run: Run, kind: RemoteKind | null): Promise<void> {
     ? new (await import('../decode/rebirths.ts')).Rebirths(clock)
     : null;
   const marks = new LoopMarks(job);
-  const parts = { flow, rule, throttle, marks, evidence: new Evidence(), rebirths, clock };
+  const [evidence, takesTurns] = [new Evidence(), job.needsNoThread];
+  const parts = { flow, rule, throttle, marks, evidence, rebirths, clock, takesTurns };
   // An MQTT broker would end the source's connection for a second one with its client identifier.
   const sharesBroker = rule.isTopic && job.source !== null && job.source.url === job.target?.url;
   const name = sharesBroker ? `${job.flow.name}__out` : job.flow.name;

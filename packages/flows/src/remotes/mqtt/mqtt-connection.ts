@@ -12,6 +12,7 @@ import { RemoteError, toRemoteError } from '../remote-error.ts';
 import { connectAndWatch, portProbe } from '../several-servers.ts';
 import { announceBridge, isBridge, skipUnread, triesPrivate } from './bridge-mode.ts';
 import { Pace } from './pace.ts';
+import { readInTurns } from './read-in-turns.ts';
 import { siteProperty } from './site-marks.ts';
 
 const defaultPorts: Readonly<Record<string, number>> = {
@@ -151,6 +152,7 @@ export class MqttConnection {
           signal,
         });
         if (this.#askedServer !== null) announceBridge(this.#stream);
+        if (this.isBridge) readInTurns(this.#stream, flow.clock);
         return this.#stream;
       },
       // Mosquitto 2.0 exceeds a lower limit when it has a backlog. `setPaused` bounds the memory.

@@ -9,6 +9,7 @@ import { wireBytesOf } from '../link-speed.ts';
 import { arrivalMs } from '../record-encoding.ts';
 import type { FlowContext, FlowRecord, Outcome, RemoteConfig } from '../remote.ts';
 import { isDoubtful, RemoteError } from '../remote-error.ts';
+import { isTurnOver, nextTurn } from '../turns.ts';
 import { withTimeout } from '../waiting.ts';
 import { connectMqtt, isExactlyOnce, type MqttConnection, mqttError } from './mqtt-connection.ts';
 import type { Pace } from './pace.ts';
@@ -194,7 +195,7 @@ export class MqttSender {
     sending: Sending,
     onProgress: () => void,
   ): Promise<void> {
-    const { inflightMax } = this.#connection!;
+    const { inflightMax, isBridge } = this.#connection!;
     const flight: Promise<void>[] = [];
     const firstCount = this.#acceptedCount;
     let answered = 0;
@@ -208,6 +209,7 @@ export class MqttSender {
       const isIdle = sending.isStopped || this.#secondsLeft(record) === 0;
       const waitMs = isIdle ? 0 : this.pace.takeTurn();
       if (waitMs > 0) await sleep(this.#flow.clock, waitMs, this.#closing.signal);
+      else if (isBridge && isTurnOver(flight.length)) await nextTurn(this.#flow.clock);
       if (sending.isStopped) break;
       if (this.#secondsLeft(record) === 0) {
         sending.answers.set(record, { record });
