@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import type { FlowSettings } from '../config/settings.ts';
 import { Rule } from '../rules/rule.ts';
 import { FlowWorld } from '../testing/flow-world.ts';
-import { keepingOf } from './bridge-keeping.ts';
+import { outgoingKeeping } from './bridge-keeping.ts';
 
 const bridgeUrl = 'mqtt://far?bridge=true&exactId=true';
 const inbound = { from: 'r:in/#', to: '{topic}', qos: 2 };
@@ -45,6 +45,7 @@ for (const [name, flow, qos, retain, options, cost] of [
   ['QoS 0 inwards', inbound, 0, false, {}, 'nothing'],
   ['retained QoS 0 inwards', inbound, 0, true, {}, 'no sync'],
   ['retained QoS 0 inwards with autosave', inbound, 0, true, autosave, 'nothing'],
+  ['QoS 1 inwards on a line with QoS 0', { ...inbound, qos: 0 }, 1, false, {}, 'nothing'],
   ['QoS 1 inwards', inbound, 1, false, {}, 'a sync'],
   ['QoS 1 inwards with only ack = "memory"', inbound, 1, false, { ack: 'memory' }, 'a sync'],
   ['QoS 1 inwards with autosave', inbound, 1, false, autosave, 'a sync'],
@@ -174,10 +175,10 @@ test('a bridge applies its rule to a backlog in short turns', async t => {
 
 test('the key retain decides whether a message is a state', () => {
   const flow = { name: 'f', ...outbound, whenOffline: 'skip' } as const;
-  equal(keepingOf({ ...flow, retain: true }, { qos: 0, retain: false }, 'down'), 'save');
-  equal(keepingOf({ ...flow, retain: false }, { qos: 0, retain: true }, 'down'), 'skip');
-  equal(keepingOf(flow, { qos: 1, retain: true }, 'up'), 'sync');
-  equal(keepingOf(flow, { qos: 0, retain: false }, 'starting'), 'memory');
+  equal(outgoingKeeping({ ...flow, retain: true }, { qos: 0, retain: false }, 'down'), 'save');
+  equal(outgoingKeeping({ ...flow, retain: false }, { qos: 0, retain: true }, 'down'), 'skip');
+  equal(outgoingKeeping(flow, { qos: 1, retain: true }, 'up'), 'sync');
+  equal(outgoingKeeping(flow, { qos: 0, retain: false }, 'starting'), 'memory');
 });
 
 test('a flood comes in without the disk, and leaves clients their turns', async () => {

@@ -4,19 +4,19 @@
  */
 import type { Keeping, MessageInit } from '@godwit/broker';
 import type { FlowSettings } from '../config/settings.ts';
-import { parseEndpoint } from '../rules/endpoint.ts';
 
 /** The connection to the flow's target. It is `starting` until the first attempt has ended. */
 export type TargetState = 'starting' | 'up' | 'down';
 
-export function keepingOf(
-  flow: FlowSettings,
-  message: Pick<MessageInit, 'qos' | 'retain'>,
-  target: TargetState,
-): Keeping {
+type Flags = Pick<MessageInit, 'qos' | 'retain'>;
+
+/** The remote forgets a message that is acknowledged, so even autosave must not delay its sync. */
+export function incomingKeeping(flow: FlowSettings, message: Flags): Keeping {
+  return flow.qos === 0 || message.qos === 0 ? 'memory' : 'sync';
+}
+
+export function outgoingKeeping(flow: FlowSettings, message: Flags, target: TargetState): Keeping {
   const qos = Math.min(flow.qos ?? message.qos, message.qos);
-  // The remote forgets a message that is acknowledged, so even autosave must not delay its sync.
-  if (parseEndpoint(flow.from).remote !== null) return qos === 0 ? 'memory' : 'sync';
   const skips = flow.whenOffline === 'skip' || (flow.whenOffline === 'skip-qos0' && qos === 0);
   if (!skips) return 'sync';
   if (!(flow.retain ?? message.retain)) return target === 'down' ? 'skip' : 'memory';

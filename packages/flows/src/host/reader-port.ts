@@ -13,7 +13,7 @@ import { parseEndpoint } from '../rules/endpoint.ts';
 import type { DeadLetter, FlowCounts, FlowJob, FlowPort, Outage, Start } from '../run/flow-port.ts';
 import { decodeMessage, type TimedBatch } from '../run/queued-message.ts';
 import type { BirthLog } from './birth-log.ts';
-import { keepingOf, type TargetState } from './bridge-keeping.ts';
+import { incomingKeeping, outgoingKeeping, type TargetState } from './bridge-keeping.ts';
 import type { DeadLetters } from './dead-letters.ts';
 import type { FlowLog, FlowMonitor } from './flow-monitor.ts';
 import { RetainedRefill } from './retained-refill.ts';
@@ -93,7 +93,8 @@ export class ReaderPort implements FlowPort {
     this.#isBridge = isBridgeFlow(flow, source, target);
     if (!this.#isBridge) return;
     parts.reader.keeping = message => {
-      const keeping = keepingOf(flow, message, this.#target);
+      if (source !== null) return incomingKeeping(flow, message);
+      const keeping = outgoingKeeping(flow, message, this.#target);
       // The sender counts the messages that it skips in the same way.
       if (keeping === 'skip') parts.monitor.count({ done: 1 });
       return keeping;

@@ -42,14 +42,19 @@ export function announceBridge(stream: ByteStream): void {
  * @param users the flows that use the connection
  */
 export function skipUnread(users: ReadonlySet<FlowContext>): Middleware {
+  const isRead = (topic: string): boolean => {
+    for (const { bridgeFilters } of users) {
+      if (bridgeFilters === undefined) return true;
+      for (const filter of bridgeFilters) {
+        const plain = filter[0] === '$' ? filter.replace(/^\$(share\/[^/]+|queue)\//, '') : filter;
+        if (topicMatchesFilter(topic, plain)) return true;
+      }
+    }
+    return users.size === 0;
+  };
   return {
     receive(message, next) {
-      const matches = (filter: string): boolean =>
-        topicMatchesFilter(message.topic, filter.replace(/^\$(share\/[^/]+|queue)\//, ''));
-      const isRead = users
-        .values()
-        .some(({ bridgeFilters }) => bridgeFilters?.some(matches) ?? true);
-      if (isRead || users.size === 0) next();
+      if (isRead(message.topic)) next();
       else message.finish(0);
     },
   };
