@@ -39,6 +39,8 @@ function leaveRoot(conf: ParsedConf): void {
       throw new UsageError(`${variable} is "${text}"; expected a number`);
     return text ? Number(text) : undefined;
   });
+  // Root stays as it is, because the root of a user namespace may be unable to set its groups.
+  if (uid === 0 && gid === process.getgid!()) return;
   if (uid !== 0) takeOverFiles(conf, { uid, gid }, '/mosquitto');
   process.setgroups!([gid]);
   process.setgid!(gid);
