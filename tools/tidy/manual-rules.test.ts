@@ -57,6 +57,8 @@ test('a table of figures names its commit and machine; other tables need not', (
 test('only the first pages have a limit on their words', () => {
   const long = 'a b\n'.repeat(450);
   deepEqual(shortFirstPages(treeOf({ 'README.md': long, 'docs/a.md': long.repeat(9) })), []);
+  const example = '<!-- given: a\nb -->\n```sh\nc\n```\n';
+  deepEqual(shortFirstPages(treeOf({ 'README.md': example + long + example })), []);
   deepEqual(shortFirstPages(treeOf({ 'README.md': `${long}c` })), [
     'README.md: 901 words, at most 900; move a rare case to the reference',
   ]);

@@ -73,10 +73,11 @@ const FIRST_PAGES = {
   'docs/operate/upgrade.md': 400,
 };
 
-/** The pages that everybody reads stay short. No other page has a limit. */
+/** The pages that everybody reads stay short. Only their prose counts. No other page has a limit. */
 export function shortFirstPages(tree: Tree): string[] {
   return Object.entries(FIRST_PAGES).flatMap(([page, wordsMax]) => {
-    const words = tree.get(page)?.match(/\S+/g)?.length ?? 0;
+    const prose = tree.get(page)?.replace(/^```.*?^```$|<!--.*?-->/gms, '');
+    const words = prose?.match(/\S+/g)?.length ?? 0;
     if (words <= wordsMax) return [];
     return [`${page}: ${words} words, at most ${wordsMax}; move a rare case to the reference`];
   });
