@@ -3,9 +3,10 @@ import { equal, ok } from 'node:assert/strict';
 import { type ChildProcess, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
-import { suite, test } from 'node:test';
+import { test } from 'node:test';
 import { Broker } from '@godwit/broker';
 import { Fixture } from '@godwit/testkit/fixture';
+import { launcher } from '@godwit/testkit/internal';
 import { listenTcp } from '@godwit/transport/node';
 import { skipWhereMissing } from '../support/installed.ts';
 
@@ -17,27 +18,32 @@ const skip = skipWhereMissing(missing && 'mosquitto-clients is not installed');
 
 /** A reader's terminals: what was started last, and what it has shown. */
 class Terminals extends Fixture {
+  /** Replaces `npx godwit pub` and `npx godwit sub`; `$1` is their last word. */
+  readonly #client: string;
   readonly #port: number;
   readonly #subscribed: () => Promise<void>;
   readonly #running: ChildProcess[] = [];
   #watched: ChildProcess | undefined;
   #shown = '';
 
-  constructor(port: number, subscribed: () => Promise<void>) {
+  constructor(client: string, port: number, subscribed: () => Promise<void>) {
     super();
+    this.#client = client;
     this.#port = port;
     this.#subscribed = subscribed;
   }
 
   /** Runs a command: to its end, or, if it has none, until it has subscribed. */
   async type(command: string): Promise<void> {
-    if (command === 'npm start') return;
-    const program = command.replace(/^mosquitto_\w+/, `exec $& -p ${this.#port}`);
-    ok(program !== command, `not a command of Mosquitto's: ${command}`);
+    const program = command.replace(
+      /^npx godwit (pub|sub)/,
+      `exec ${this.#client} -p ${this.#port}`,
+    );
+    ok(program !== command, `neither pub nor sub: ${command}`);
     const started = this.spawn('sh', ['-c', program]).input('');
     const child = started.process;
-    const isEndless = /^mosquitto_sub/.test(command) && !/ -[EC]\b/.test(command);
-    if (/^mosquitto_sub/.test(command)) {
+    const isEndless = /^npx godwit sub/.test(command) && !/ -[EC]\b/.test(command);
+    if (/^npx godwit sub/.test(command)) {
       this.#shown = '';
       this.#watched = child;
     }
@@ -63,8 +69,16 @@ class Terminals extends Fixture {
   }
 }
 
-suite('docs/start/first-message.md', { skip }, () => {
-  test('its commands show what it says', { timeout: 900_000 }, async t => {
+const clients = [
+  ["Godwit's", `"${process.execPath}" "${launcher}" $1`, false],
+  ["Mosquitto's", 'mosquitto_$1 -V 5', skip],
+] as const;
+
+for (const [name, client, skip] of clients) {
+  test(`the first message shows what it says with ${name} clients`, {
+    skip,
+    timeout: 900_000,
+  }, async t => {
     const fixture = new Fixture(t);
     let subscribed = Promise.withResolvers<void>();
     const broker = fixture.own(new Broker({ hooks: { onSubscribe: () => subscribed.resolve() } }));
@@ -73,11 +87,12 @@ suite('docs/start/first-message.md', { skip }, () => {
         broker.accept(stream);
       }),
     );
-    const terminals = fixture.own(new Terminals(listener.port, () => subscribed.promise));
-    for (const [, kind, content] of readFileSync(PAGE, 'utf8').matchAll(BLOCK)) {
+    const terminals = fixture.own(new Terminals(client, listener.port, () => subscribed.promise));
+    // The first two blocks start the broker, and shell-examples.test.ts compares them.
+    for (const [, kind, content] of readFileSync(PAGE, 'utf8').matchAll(BLOCK).drop(2)) {
       subscribed = Promise.withResolvers();
       if (kind === 'sh') await terminals.type(content.trim());
       else await terminals.expect(content);
     }
   });
-});
+}

@@ -9,7 +9,7 @@ import { eventually } from '@godwit/testkit';
 import { Program, run } from '@godwit/testkit/program';
 import { debianProgram } from '../install.ts';
 import { debianRoot } from './debian-root.ts';
-import { Host, manualBlock, quoted } from './host.ts';
+import { assertShown, Host, manualBlock, quoted } from './host.ts';
 
 export interface MachineOptions {
   /** The host name. Default: `broker`. */
@@ -115,6 +115,13 @@ export class BootedMachine extends Host {
   follow(page: string, text: string, input = ''): Promise<string> {
     const user = 'setpriv --reuid nobody --regid nogroup --clear-groups';
     return this.run(`${user} sh -ec ${quoted(manualBlock(page, text))}`, input);
+  }
+
+  /** Like {@link follow}, and compares the output with the one that the page shows. */
+  async followAndCompare(page: string, text: string, input = ''): Promise<string> {
+    const printed = await this.follow(page, text, input);
+    assertShown(page, text, printed);
+    return printed;
   }
 
   /** The text of a script that runs its arguments as a command line on the machine, until a reboot. */

@@ -1,9 +1,10 @@
 /** A system with its own processes and network, on which a test types shell commands. */
-import { equal } from 'node:assert/strict';
+import { equal, ok } from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { Fixture } from '@godwit/testkit/fixture';
+import { isShownAs, shellExamplesOf } from '../../../tools/docs/shell-examples.ts';
 import { skipWhereMissing } from '../installed.ts';
 
 /** The `skip` option of a test that needs a host. */
@@ -53,10 +54,25 @@ export function quoted(text: string): string {
   return `'${text.replaceAll("'", `'\\''`)}'`;
 }
 
+function manualPage(page: string): string {
+  return readFileSync(join(import.meta.dirname, '../../../docs', page), 'utf8');
+}
+
+/** Compares `printed` with the output that a page shows for its first commands that contain `text`. */
+export function assertShown(page: string, text: string, printed: string): void {
+  const shown = shellExamplesOf(page, manualPage(page))
+    .flatMap(({ exchanges }) => exchanges)
+    .find(({ commands }) => commands.some(command => command.includes(text)))?.output;
+  ok(shown !== undefined, `${page} shows no output for ${text}`);
+  const isRight = isShownAs(printed.replaceAll('\r\n', '\n'), shown);
+  ok(isRight, `${text} printed:\n${printed}\n${page} shows:\n${shown}`);
+}
+
 /** The first code block of a page of the manual that contains `text`. */
 export function manualBlock(page: string, text: string): string {
-  const manual = readFileSync(join(import.meta.dirname, '../../../docs', page), 'utf8');
-  const block = manual.matchAll(/```\w+\n(.*?)```/gs).find(([, code]) => code.includes(text));
+  const block = manualPage(page)
+    .matchAll(/```\w+\n(.*?)```/gs)
+    .find(([, code]) => code.includes(text));
   if (block === undefined) throw new Error(`${page} has no block with ${text}`);
   return block[1].trim();
 }

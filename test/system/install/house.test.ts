@@ -3,13 +3,19 @@ import assert from 'node:assert/strict';
 import { after, before, suite, test } from 'node:test';
 import { Fixture } from '@godwit/testkit/fixture';
 import { BootedMachine } from '../../support/platforms/booted-machine.ts';
-import { manualBlock, password, skipWithoutRoot } from '../../support/platforms/host.ts';
+import {
+  assertShown,
+  manualBlock,
+  password,
+  skipWithoutRoot,
+} from '../../support/platforms/host.ts';
 import { buildPackage } from './debian-packages.ts';
 
 const skip = skipWithoutRoot();
 const { folder } = new Fixture({ after });
 
-const [install, setup] = manualBlock('start/install.md', 'apt install').split('\n');
+const install = manualBlock('start/install.md', 'apt install');
+const setup = 'sudo godwit setup';
 const asPlug = '-h 192.0.2.10 -u plug -P socket';
 
 /** Boots a machine with the address that the manual's examples use. */
@@ -44,10 +50,12 @@ suite('from the package to a house', { skip, concurrency: 2 }, () => {
 
   test('a new broker on a LAN: devices, the dashboard, a change and a renewal', async () => {
     await using machine = await boot();
-    assert.match(await machine.run(install), /Next, .*sudo godwit setup/);
-    await machine.follow('start/setup.md', '--reach lan', 'secret\n');
-    assert.equal(await machine.follow('start/setup.md', 'mosquitto_pub'), 'hello\n');
-    await machine.follow('start/setup.md', '--cafile');
+    assertShown('start/install.md', 'apt install', await machine.run(install));
+    await machine.followAndCompare('start/install.md', 'godwit probe');
+    await machine.followAndCompare('start/setup.md', '--reach lan', 'secret\n');
+    for (const text of ['mosquitto_pub', 'sudo cat', 'config check'])
+      await machine.followAndCompare('start/setup.md', text);
+    await machine.follow('start/setup.md', 'godwit pub');
     await assert.rejects(machine.run('mosquitto_pub -t a -m b'), /not authorised/);
     await machine.follow('guides/authentication.md', 'sudo godwit passwd', 'stove\n');
     await machine.run('until mosquitto_pub -u kitchen -P stove -t a -m b; do sleep 0.1; done');
@@ -115,7 +123,7 @@ suite('from the package to a house', { skip, concurrency: 2 }, () => {
     const unit = '/usr/lib/systemd/system/godwit.service';
     await machine.run(`sed -i 's/ serve / serve --broken /' ${unit}; systemctl daemon-reload`);
     const takeOver = (): Promise<string> =>
-      machine.follow('guides/migrate-from-mosquitto.md', '--mosquitto', 'secret\n');
+      machine.followAndCompare('guides/migrate-from-mosquitto.md', '--mosquitto', 'secret\n');
     await assert.rejects(takeOver(), /did not start.*--broken.*undone/s);
     await machine.run('systemctl is-active mosquitto; systemctl is-enabled mosquitto');
     await machine.run(`sed -i 's/ --broken//' ${unit}`);

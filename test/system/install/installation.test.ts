@@ -71,7 +71,7 @@ async function boot(at: number, reach: string): Promise<BootedMachine> {
   const options = { name: reach, files: fixture.folder, network: `/proc/${networks[at]}/ns/net` };
   const machine = fixture.own(await BootedMachine.boot(options));
   await machine.run('echo 192.0.2.9 centre.example >> /etc/hosts');
-  await machine.run(manualBlock('start/install.md', 'apt install').split('\n')[0]);
+  await machine.run(manualBlock('start/install.md', 'apt install'));
   await follow(machine, setup, `--reach ${reach}`);
   await save(machine, 'devices.csv', manualBlock(fleet, 'name,password'));
   await save(machine, 'devices.toml', manualBlock(fleet, '[[ruleSets]]'));

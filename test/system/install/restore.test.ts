@@ -45,7 +45,7 @@ suite('backups', { skip: skipWithoutRoot(), concurrency: 2 }, () => {
       groupadd meters; adduser godwit meters
       printf 'user ada\\ntopic readwrite valve\\n' > /srv/rules
       echo GODWIT__ACL__MOSQUITTO_FILE=/run/credentials/godwit.service/rules >> /srv/env`);
-    const [key] = /AGE-SECRET-KEY-\w+/.exec(await old.follow(page, 'setup --backup'))!;
+    const [key] = /AGE-SECRET-KEY-\w+/.exec(await old.followAndCompare(page, 'setup --backup'))!;
     await old.until(backup(1));
     await old.run(
       `! grep -r -e ${key} /etc/godwit /backup && ! sudo -u godwit cat /etc/godwit/ca-key.pem`,
