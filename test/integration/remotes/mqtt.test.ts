@@ -291,7 +291,8 @@ test('a bridge reads and sends a flood in short turns of the event loop', async 
     Object.defineProperty(recordOf('up', n), 'properties', noted(n)),
   );
   const writing = target.append(...records);
-  for (let before = 0; before < 900; before = sent.size) {
+  for (let before = 0, turns = 0; before < 900; before = sent.size) {
+    assert.ok(++turns < 20, `only ${before} messages were sent in 20 turns`);
     await new Promise<void>(next => systemClock.defer(next));
     assert.ok(sent.size - before <= 256, `${sent.size - before} messages were sent in one turn`);
   }
