@@ -4,11 +4,11 @@ import { mkdirSync, readdirSync, renameSync, rmSync } from 'node:fs';
 import { test } from 'node:test';
 import { copyData } from '@godwit/storage-local/internal';
 import { until, VirtualClock } from '@godwit/testkit';
-import { backupStore } from '../src/data/backup.ts';
+import { backupStore } from '../src/data/backup/backup.ts';
+import { BackupSchedule } from '../src/data/backup/backup-schedule.ts';
 import { writeManifest } from '../src/data/backup-manifest.ts';
-import { BackupSchedule } from '../src/data/backup-schedule.ts';
 import { identityOf } from '../src/data/data-identity.ts';
-import { repairStore } from '../src/data/repair.ts';
+import { repairStore } from '../src/data/repair/repair.ts';
 import { verifyStore } from '../src/data/store.ts';
 import { ServerSite } from '../src/testing/server-site.ts';
 

@@ -4,9 +4,9 @@ import { flushCompileCache } from 'node:module';
 import { join } from 'node:path';
 import { rename, rm } from '@godwit/runtime/held-files';
 import { setProcessBudget } from '@godwit/runtime/memory';
-import type { BackupFolder } from './data/backup-folder.ts';
-import { unfinishedName } from './data/backup-names.ts';
-import type { DriveCalls } from './data/backup-process.ts';
+import type { BackupFolder } from './data/backup/backup-folder.ts';
+import { unfinishedName } from './data/backup/backup-names.ts';
+import type { DriveCalls } from './data/backup/backup-process.ts';
 import { copyName } from './data/copy-marker.ts';
 import { readInstallationNote } from './data/installation-note.ts';
 import { setupIdOf } from './installation/root-copies.ts';
@@ -16,7 +16,7 @@ let listed: BackupFolder;
 // Each call imports its own modules, so that `clean` starts quickly when the broker stops.
 const calls: DriveCalls = {
   async list({ folder, dataDir, cacheDir = dataDir, cluster, settings, identities }) {
-    const { BackupFolder } = await import('./data/backup-folder.ts');
+    const { BackupFolder } = await import('./data/backup/backup-folder.ts');
     listed = new BackupFolder(folder, dataDir, cluster ? join(dataDir, copyName) : cacheDir);
     const backups = await listed.list(identities);
     const note = settings && (await readInstallationNote(join(folder, backups.own.at(-1) ?? '')));
@@ -36,7 +36,7 @@ const calls: DriveCalls = {
     const target = join(folder, unfinishedName, name);
     setProcessBudget(budgetBytes);
     if (cluster === undefined)
-      await (await import('./data/backup.ts')).backupStore(cacheDir, target);
+      await (await import('./data/backup/backup.ts')).backupStore(cacheDir, target);
     else {
       const { backUpData, MachineFolder } = await import('./cluster/index.ts');
       await backUpData(new MachineFolder(dataDir).complete(cluster), target);

@@ -1,10 +1,10 @@
 export { mapMosquittoConf } from './config/mosquitto/mosquitto-conf.ts';
 export { readMosquittoConf } from './config/mosquitto/read-conf.ts';
-export { backupStore, restoreStore } from './data/backup.ts';
+export { backupStore, restoreStore } from './data/backup/backup.ts';
 export { hasManifest } from './data/backup-manifest.ts';
 export { NotEmptyError } from './data/data-folder.ts';
-export { repairStore } from './data/repair.ts';
-export type { RepairReport } from './data/repair-report.ts';
+export { repairStore } from './data/repair/repair.ts';
+export type { RepairReport } from './data/repair/repair-report.ts';
 export { setAsideLosses, setAsideText } from './data/set-aside-losses.ts';
 export {
   compactStore,

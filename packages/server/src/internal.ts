@@ -5,7 +5,7 @@ export { readConfigFrom } from './config/load-config.ts';
 export { localClientIdOf } from './config/mosquitto/map-bridges.ts';
 export { type ParsedConf, parseMosquittoConf } from './config/mosquitto/parse-conf.ts';
 export { databaseOf, hasContent } from './config/mosquitto/saved-data.ts';
-export { writeBackup } from './data/backup.ts';
+export { writeBackup } from './data/backup/backup.ts';
 export { finishBackup } from './data/data-folder.ts';
 export { checkDatabase, fillDatabase, readDatabase } from './data/database/database-store.ts';
 export { hasInstallation } from './data/installation-note.ts';

@@ -9,10 +9,10 @@ import { findBackup } from '../installation/installation.ts';
 import type { Json } from '../testing/call-api.ts';
 import { replaceBuiltin } from '../testing/replace-builtin.ts';
 import { ServerSite } from '../testing/server-site.ts';
-import { backupStore, restoreStore } from './backup.ts';
+import { backupStore, restoreStore } from './backup/backup.ts';
 import { fillFolder, finishBackup } from './data-folder.ts';
 import { isUnfinished, stagingName } from './home-folders.ts';
-import { repairStore } from './repair.ts';
+import { repairStore } from './repair/repair.ts';
 import { exportStore, inspectStore, verifyStore } from './store.ts';
 
 type Files = Record<string, string>;

@@ -242,7 +242,7 @@ function dataDirectory(home: Home): Part {
       const { dataDir, backup } = after.storage;
       if (before !== null || dataDir === undefined || standIns !== undefined) return;
       const { DiskWatch } = await import('../data/disk-watch.ts');
-      const { BackupSchedule } = await import('../data/backup-schedule.ts');
+      const { BackupSchedule } = await import('../data/backup/backup-schedule.ts');
       const source = {
         dataDir,
         cluster: disk && after.cluster,

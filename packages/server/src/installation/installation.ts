@@ -4,7 +4,7 @@ import { readFile } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
 import { z } from 'zod';
 import { nodeAt } from '../config/schema-node.ts';
-import { backupsIn } from '../data/backup-names.ts';
+import { backupsIn } from '../data/backup/backup-names.ts';
 import { finishBackup, hasData } from '../data/data-folder.ts';
 import { encryptedName, installationProblems, plainName } from '../data/installation-note.ts';
 import type { Override } from './overrides.ts';

@@ -14,7 +14,7 @@ import {
   writeText,
 } from '@godwit/storage-local/replicated';
 import { type ClusterConfig, pemFiles } from '../../config/cluster-config.ts';
-import { backupStore } from '../../data/backup.ts';
+import { backupStore } from '../../data/backup/backup.ts';
 import { markerName } from '../../data/copy-marker.ts';
 import { mapName } from '../../data/home-folders.ts';
 import { downloadHomes } from './download-homes.ts';

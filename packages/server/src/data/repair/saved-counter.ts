@@ -4,7 +4,7 @@
  */
 
 import { isInternalOwner } from '@godwit/broker/internal';
-import { eventsStream } from './event-store.ts';
+import { eventsStream } from '../event-store.ts';
 import { isReader, type SavedRecord } from './saved-backlogs.ts';
 
 export class SavedCounter {

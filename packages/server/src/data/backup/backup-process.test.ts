@@ -1,13 +1,13 @@
 import { deepEqual, equal, ok } from 'node:assert/strict';
 import { cpSync, existsSync } from 'node:fs';
 import { test } from 'node:test';
-import type { ClusterConfig } from '../config/cluster-config.ts';
-import { readConfig } from '../config/load-config.ts';
-import { rootCopiesText } from '../installation/save-installation.ts';
-import { ServerSite } from '../testing/server-site.ts';
+import type { ClusterConfig } from '../../config/cluster-config.ts';
+import { readConfig } from '../../config/load-config.ts';
+import { rootCopiesText } from '../../installation/save-installation.ts';
+import { ServerSite } from '../../testing/server-site.ts';
+import { copyName } from '../copy-marker.ts';
 import { noteName } from './backup-names.ts';
 import { BackupProcess } from './backup-process.ts';
-import { copyName } from './copy-marker.ts';
 
 test('a backup has the installation, and a new setup outdates it except in a cluster', async t => {
   const site = new ServerSite(t);

@@ -6,8 +6,8 @@ import { type TestContext, test } from 'node:test';
 import { systemClock } from '@godwit/runtime';
 import { VirtualClock } from '@godwit/testkit';
 import { Fixture } from '@godwit/testkit/fixture';
-import type { Json } from '../testing/call-api.ts';
-import { replaceBuiltin } from '../testing/replace-builtin.ts';
+import type { Json } from '../../testing/call-api.ts';
+import { replaceBuiltin } from '../../testing/replace-builtin.ts';
 import { BackupProcess, type DriveCalls } from './backup-process.ts';
 import { BackupSchedule } from './backup-schedule.ts';
 

@@ -6,7 +6,7 @@ import { rm } from '@godwit/runtime/held-files';
 import type { Engine } from '@godwit/storage';
 import { type DataProblem, NodeDisk } from '@godwit/storage-local';
 import { salvageData } from '@godwit/storage-local/internal';
-import { readManifest, sizesIn } from './backup-manifest.ts';
+import { readManifest, sizesIn } from '../backup-manifest.ts';
 import {
   addShareMap,
   fillFolder,
@@ -14,8 +14,8 @@ import {
   hasData,
   readDisk,
   withEngine,
-} from './data-folder.ts';
-import { brokerMarkIn } from './data-identity.ts';
+} from '../data-folder.ts';
+import { brokerMarkIn } from '../data-identity.ts';
 import {
   folderOf,
   homeFolderPattern,
@@ -24,11 +24,11 @@ import {
   isUnfinished,
   mapName,
   parseMap,
-} from './home-folders.ts';
+} from '../home-folders.ts';
+import { setAsideLosses } from '../set-aside-losses.ts';
 import { type RepairReport, reportHome } from './repair-report.ts';
 import { SavedBacklogs, type SavedRecord } from './saved-backlogs.ts';
 import { SavedCounter } from './saved-counter.ts';
-import { setAsideLosses } from './set-aside-losses.ts';
 import { ShareCensus } from './share-census.ts';
 
 /** Saves everything readable in `source` into the new folder `target`. */

@@ -7,9 +7,9 @@ import { readFile, stat } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
 import { NodeDisk } from '@godwit/storage-local';
 import { writeText } from '@godwit/storage-local/internal';
+import { hasData, makeFolder } from '../data-folder.ts';
+import { identityOf } from '../data-identity.ts';
 import { backupsIn, noteName } from './backup-names.ts';
-import { hasData, makeFolder } from './data-folder.ts';
-import { identityOf } from './data-identity.ts';
 
 export interface BackupList {
   /** The names of the backups, oldest first. */

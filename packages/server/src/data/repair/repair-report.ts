@@ -2,8 +2,8 @@
 import { dirname, join } from 'node:path';
 import type { Salvage } from '@godwit/broker';
 import type { Damage, DataProblem } from '@godwit/storage-local';
+import { setAsideText } from '../set-aside-losses.ts';
 import type { SavedBacklogs } from './saved-backlogs.ts';
-import { setAsideText } from './set-aside-losses.ts';
 
 export interface RepairReport {
   /**

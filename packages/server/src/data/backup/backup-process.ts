@@ -5,10 +5,10 @@
 import { type ChildProcess, fork, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { extname, resolve } from 'node:path';
-import type { ClusterConfig } from '../config/cluster-config.ts';
-import type { Config } from '../config/config.ts';
-import type { LoadedConfig } from '../config/config-sources.ts';
-import { withoutPreloads } from '../preloads.ts';
+import type { ClusterConfig } from '../../config/cluster-config.ts';
+import type { Config } from '../../config/config.ts';
+import type { LoadedConfig } from '../../config/config-sources.ts';
+import { withoutPreloads } from '../../preloads.ts';
 import type { BackupList, MismatchError } from './backup-folder.ts';
 
 export interface BackupJob {
@@ -96,7 +96,7 @@ export class BackupProcess {
   #start(): ChildProcess {
     const extension = extname(import.meta.filename);
     const conditions = extension === '.ts' ? ['--conditions=godwit-source'] : [];
-    const child = fork(new URL(`../backup-worker${extension}`, import.meta.url), {
+    const child = fork(new URL(`../../backup-worker${extension}`, import.meta.url), {
       execArgv: ['--max-semi-space-size=2', ...conditions],
       env: { ...process.env, NODE_OPTIONS: withoutPreloads(process.env.NODE_OPTIONS) },
       serialization: 'advanced',

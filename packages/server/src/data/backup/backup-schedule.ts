@@ -7,8 +7,9 @@ import { join } from 'node:path';
 import { backupAlarms, type StorageFacts } from '@godwit/admin/storage-facts';
 import { type Clock, sleep, systemClock } from '@godwit/runtime';
 import type { AcceptLog, Streams } from '@godwit/storage';
-import type { BackupConfig } from '../config/sections/server-keys.ts';
-import type { Log } from '../log/log.ts';
+import type { BackupConfig } from '../../config/sections/server-keys.ts';
+import type { Log } from '../../log/log.ts';
+import { repairCommand } from '../storage-error.ts';
 import { backupName, noteName, timeOf } from './backup-names.ts';
 import {
   type BackupJob,
@@ -17,7 +18,6 @@ import {
   folderState,
   type Listing,
 } from './backup-process.ts';
-import { repairCommand } from './storage-error.ts';
 
 export interface BackupSource extends Omit<BackupJob, 'folder' | 'settings'> {
   /** Returns the configuration in use, which a reload may change, and its file. */

@@ -5,14 +5,14 @@ import { basename, join, resolve } from 'node:path';
 import { LiveData } from '@godwit/broker/internal';
 import type { CopiedData, DataProblem } from '@godwit/storage-local';
 import { copyData, damageIn } from '@godwit/storage-local/internal';
-import { lockBackup } from './backup-lock.ts';
-import { hasManifest, manifestName, readManifest, writeManifest } from './backup-manifest.ts';
+import { lockBackup } from '../backup-lock.ts';
+import { hasManifest, manifestName, readManifest, writeManifest } from '../backup-manifest.ts';
+import { addShareMap, fillFolder, finishBackup, hasData, readDisk } from '../data-folder.ts';
+import { identityOf } from '../data-identity.ts';
+import { homeFolders, readShareMap } from '../home-folders.ts';
+import { copyInstallation } from '../installation-note.ts';
+import { DamageError, problemsOf } from '../store.ts';
 import { backupsIn, unfinishedName } from './backup-names.ts';
-import { addShareMap, fillFolder, finishBackup, hasData, readDisk } from './data-folder.ts';
-import { identityOf } from './data-identity.ts';
-import { homeFolders, readShareMap } from './home-folders.ts';
-import { copyInstallation } from './installation-note.ts';
-import { DamageError, problemsOf } from './store.ts';
 
 /** The file in which the container image notes the recommended defaults of the data. */
 const defaultsName = 'defaults';
