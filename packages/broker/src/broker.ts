@@ -15,7 +15,9 @@ import { type DryRun, dryRun } from './control/dry-run.ts';
 import type { TenantControl } from './control/tenant-control.ts';
 import type { ClientInfo } from './hooks/hook-types.ts';
 import type { AccessHooks } from './hooks/hooks.ts';
+import { BurstSampler } from './inspect/burst-sampler.ts';
 import type { Inspector } from './inspect/inspector.ts';
+import type { LastMessages } from './inspect/last-messages.ts';
 import { type ClientTraffic, measureTraffic, type TrafficQuery } from './inspect/traffic.ts';
 import type { Drains } from './lifecycle/drains.ts';
 import type { Load } from './load/load-monitor.ts';
@@ -338,6 +340,25 @@ export class Broker {
    */
   isClosedTopic(topic: string): boolean {
     return this.#context.router.isClosed(topic);
+  }
+
+  /**
+   * Keeps the clients' last messages in up to `bytesMax` bytes from now on; 0 keeps none.
+   * @internal
+   */
+  keepLastMessages(bytesMax: number): void {
+    const context = this.#context;
+    context.sampler = bytesMax > 0 ? new BurstSampler(context.lastMessages, context.clock) : null;
+    context.lastMessages.bytesMax = bytesMax;
+    context.memory.sample();
+  }
+
+  /**
+   * The messages that {@link keepLastMessages} has kept.
+   * @internal
+   */
+  get lastMessages(): LastMessages {
+    return this.#context.lastMessages;
   }
 
   /** Recent refusals, forced disconnects and dropped messages, with their causes. */

@@ -15,6 +15,8 @@ import { GroupTable } from './groups/group-table.ts';
 import { HookRunner } from './hooks/hook-runner.ts';
 import type { ConnectRefusal } from './hooks/hook-types.ts';
 import type { AsyncHooks } from './hooks/hooks.ts';
+import type { BurstSampler } from './inspect/burst-sampler.ts';
+import { LastMessages } from './inspect/last-messages.ts';
 import { LoadMonitor } from './load/load-monitor.ts';
 import { MemoryBudget, packetCopies } from './load/memory-budget.ts';
 import { Turns } from './load/turns.ts';
@@ -76,6 +78,9 @@ export interface BrokerParts {
   readonly metrics: Metrics;
   readonly refusals: RefusalLog;
   readonly departures: DepartureLog;
+  readonly lastMessages: LastMessages;
+  /** Null while no last messages are kept. */
+  sampler: BurstSampler | null;
   readonly clientLimits: ClientLimitTable;
   readonly tenants: TenantTable;
   readonly received: MessageCounts;
@@ -160,6 +165,8 @@ export function newContext(options: BrokerOptions): BrokerParts {
     metrics,
     refusals,
     departures: new DepartureLog(refusals.record),
+    lastMessages: new LastMessages(clock),
+    sampler: null,
     clientLimits,
     tenants,
     received: new MessageCounts(),
@@ -203,7 +210,8 @@ function addDependentParts(parts: BrokerParts, options: BrokerOptions): void {
   configureStorage(parts, options);
 }
 
-function countInBudget({ memory, router, sessions }: BrokerParts): void {
+function countInBudget({ memory, router, sessions, lastMessages }: BrokerParts): void {
+  memory.addCache(bytesMax => lastMessages.fit(bytesMax));
   memory.addCache(bytesMax => router.fitCache(bytesMax));
   memory.addBuffer('outgoing', () => sessions.queuedRetained.heldBytes);
 }

@@ -5,14 +5,14 @@ import type { StatusAnswer } from '../broker-answers.ts';
 import type { Page, PageQuery } from '../http/pager.ts';
 import { Problem } from '../http/problem.ts';
 import { measuredAlarms } from '../metrics/alarm-metrics.ts';
-import type { ApiBody, RouteName } from '../routes/api-contract.ts';
+import type { ApiAnswer, ApiBody, RouteName } from '../routes/api-contract.ts';
 import { shownMetric } from '../routes/server-routes.ts';
 import { shownHolders } from '../stats/large-holders.ts';
 import type { LimitUse } from '../stats/limit-uses.ts';
 import { chainedPage } from './chained-page.ts';
 import { firstHome, NoAnswer } from './home-calls.ts';
 import type { HomeReports } from './home-reports.ts';
-import { distinct, type HomeRequest, sumOf } from './home-request.ts';
+import { distinct, type HomeRequest, itemsOf, sumOf } from './home-request.ts';
 import {
   ban,
   checkConfig,
@@ -60,6 +60,7 @@ const answers: Readonly<Partial<Record<RouteName, Answer>>> = {
   'get /subscriptions': chained,
   'get /receivers': chained,
   'get /departures': departures,
+  'get /last-messages': lastMessages,
   'get /groups': groups,
   'get /groups/members': chained,
   'get /retained': chained,
@@ -152,6 +153,21 @@ function joined(count: string, list: string): Answer {
     const changed = sumOf(all, ({ value }) => Number(value[count]));
     if (changed === 0 && problems.length > 0) throw problems[0];
     return { [count]: changed, [list]: all.flatMap(({ value }) => value[list]) };
+  };
+}
+
+/** Asks all homes, because a client's messages stay behind when its session moves. */
+async function lastMessages(request: HomeRequest<{ limit: number }>): Promise<object> {
+  const all = await request.gather(home =>
+    request.at<ApiAnswer<'get /last-messages'>>(home).catch(error => {
+      // A home of version 0.8.0 has no such route, and counts as missing.
+      throw home === firstHome ? error : new NoAnswer(home);
+    }),
+  );
+  const items = itemsOf(all).sort((a, b) => b.atMs - a.atMs);
+  return {
+    items: items.slice(0, request.input.query.limit),
+    isKept: all.some(({ value }) => value.isKept),
   };
 }
 

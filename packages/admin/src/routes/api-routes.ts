@@ -9,6 +9,7 @@ import { diagnosisRoutes } from './diagnosis-routes.ts';
 import { explainRoutes } from './explain-routes.ts';
 import { flowRoutes } from './flow-routes.ts';
 import { groupRoutes } from './group-routes.ts';
+import { lastMessagesRoute } from './last-messages-route.ts';
 import { loginRoutes } from './login-routes.ts';
 import { maintenanceRoutes } from './maintenance-routes.ts';
 import { messageRoutes } from './message-routes.ts';
@@ -36,7 +37,7 @@ export const routesBySubject = {
   'Signing in': [...loginRoutes, passwordRoute],
   'The server': [...serverRoutes, ...statsRoutes],
   'Cluster and maintenance': [...clusterRoutes, ...maintenanceRoutes],
-  Clients: [...clientRoutes, offlineRoute, ...groupRoutes],
+  Clients: [...clientRoutes, offlineRoute, lastMessagesRoute, ...groupRoutes],
   Tenants: tenantRoutes,
   Troubleshooting: [...refusalRoutes, ...diagnosisRoutes, ...deliveryRoutes],
   Messages: [...messageRoutes, ...retainedUndoRoutes],

@@ -19,6 +19,7 @@ import { subackCode } from '../hooks/answers.ts';
 import { hookClient } from '../hooks/hook-arguments.ts';
 import type { ClientInfo, ConnectRefusal } from '../hooks/hook-types.ts';
 import type { AccessHooks } from '../hooks/hooks.ts';
+import type { ClientMessages } from '../inspect/last-messages.ts';
 import type { RefusalCause } from '../refusals/causes.ts';
 import { causeOf } from '../refusals/causes.ts';
 import type { RefusalFacts } from '../refusals/refusal-facts.ts';
@@ -58,6 +59,8 @@ export class Connection extends ReadingSide implements StreamHandlers, Outlet {
   allowedHeader: number;
   /** The client's Topic Aliases; null until it sets one. */
   aliases: InboundAliases<Route> | null;
+  /** The client's entry in `LastMessages`; null until one of its messages is kept there. */
+  lastMessages: ClientMessages | null;
   readonly ticket: Ticket;
   /** Null when CONNECT has no Authentication Method. */
   authentication: Authentication | null;
@@ -92,6 +95,7 @@ export class Connection extends ReadingSide implements StreamHandlers, Outlet {
     this.allowedRoute = null;
     this.allowedHeader = 0;
     this.aliases = null;
+    this.lastMessages = null;
     this.ticket = ticket;
     this.authentication = null;
     this.client = {

@@ -3,6 +3,7 @@
  * searches afresh, so it can be repeated after any failure.
  */
 
+import type { LastMessages } from '../inspect/last-messages.ts';
 import type { Message } from '../message/message.ts';
 import { tenantRemoval } from '../message/tenant-removal.ts';
 import type { Presence, PresenceContext } from '../presence/presence.ts';
@@ -20,6 +21,7 @@ import type { ClientControl } from './client-control.ts';
 export interface TenantDataContext extends PresenceContext, DurablePublishContext {
   readonly tenants: TenantTable;
   readonly presence: Presence | null;
+  readonly lastMessages: LastMessages;
 }
 
 /** What a removal of a tenant deletes on a home. */
@@ -90,9 +92,14 @@ export class TenantData {
     await this.#settled();
   }
 
-  /** Deletes retained messages, presence records and counters. All homes must have run {@link endPublishers}. */
+  /** Deletes retained and last messages, presence records and counters. All homes must have run {@link endPublishers}. */
   async removeMessages(): Promise<void> {
-    const { presence, sessions, tenants } = this.#context;
+    const { presence, sessions, tenants, lastMessages } = this.#context;
+    // This includes a backend without a mount point that has sent commands to the tenant.
+    await this.#each(lastMessages.values(), entry => {
+      const isOwn = entry.client.mountPoint === this.#mountPoint;
+      if (isOwn || entry.slots.some(one => this.#ownsTopic(one.topic))) lastMessages.forget(entry);
+    });
     await this.#eachMessage(this.#mountPoint, this.#unretain);
     await this.#each(await this.#presentClients(), client => {
       if (!sessions.find(client.clientId, client.mountPoint ?? '')?.isConnected)

@@ -98,6 +98,11 @@ export class FastLane {
     return this.#run.repeat(connection.reader, connection.payloadBytesMax);
   }
 
+  /** The size of the topic and properties of the packet that {@link repeat} has added. */
+  get headBytes(): number {
+    return this.#run.headBytes;
+  }
+
   /** Forwards the run, if there is one. */
   flush(): void {
     const run = this.#run;

@@ -65,7 +65,10 @@ export function packetHandlers(
       }
       return after(pending, () => awaitWill(connection));
     },
-    onChunkEnd: () => lane.flush(),
+    onChunkEnd() {
+      lane.flush();
+      context.sampler?.flush();
+    },
     onLeft: connection => departures.add(connection),
     onGone(connection, reason) {
       context.durability?.leave(connection);

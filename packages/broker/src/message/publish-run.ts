@@ -56,6 +56,11 @@ export class PublishRun {
     return this.end - this.start;
   }
 
+  /** The size of the topic and properties of the last packet, if it has QoS 0. */
+  get headBytes(): number {
+    return this.#headBytes;
+  }
+
   /** Adds the reader's current packet. @returns false if it does not continue the run */
   extend({ start, end, bytes }: FrameReader, view: PublishView): boolean {
     if (!this.#isContinuedBy(view.qos, bytes, start)) return false;

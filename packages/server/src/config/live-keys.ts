@@ -15,7 +15,7 @@ interface Section {
 const sections: Readonly<Record<keyof Config, Section>> = {
   listeners: { live: 'all', door: 'all' },
   log: { live: ['level'], door: 'all' },
-  admin: { live: ['users', 'tokens', 'proxy'], door: 'all' },
+  admin: { live: ['users', 'tokens', 'proxy', 'lastMessagesBytesMax'], door: 'all' },
   cluster: { door: 'all' },
   threads: { door: 'all' },
   storage: { door: ['dataDir'] },

@@ -43,6 +43,7 @@ export function homeParts(home: Home): readonly Part[] {
   const everyHome = [
     limits,
     tenants,
+    lastMessages,
     rules,
     schemas,
     streams,
@@ -83,6 +84,13 @@ function limits({ broker, role, live }: Home): Part {
 /** A home keeps retained messages of tenants whose clients it has never served. */
 function tenants({ broker }: Home): Part {
   return { apply: ({ after }) => broker.tenants.addListeners(after.listeners) };
+}
+
+function lastMessages({ broker }: Home): Part {
+  return {
+    apply: ({ after: { admin } }) =>
+      broker.keepLastMessages(admin.port === undefined ? 0 : admin.lastMessagesBytesMax),
+  };
 }
 
 function rules({ access, live }: Home): Part {

@@ -1,6 +1,12 @@
 /** The `ctl` commands that report on one topic or one client, as their pages in the dashboard do. */
 
-import { type ApiAnswer, offlineDeliveryText, willWithdrawnText } from '@godwit/admin/internal';
+import {
+  type ApiAnswer,
+  type ApiItem,
+  type ApiQuery,
+  offlineDeliveryText,
+  willWithdrawnText,
+} from '@godwit/admin/internal';
 import type { RefusalEntry } from '@godwit/broker';
 import type { ClientDepartures } from '@godwit/broker/internal';
 import { type AdminClient, ApiError, nullIfMissing } from '../admin-client.ts';
@@ -17,7 +23,7 @@ import {
   withSuspension,
 } from '../ctl-command.ts';
 import { refusalText } from '../diagnosis-commands.ts';
-import { table } from '../table.ts';
+import { type Row, table } from '../table.ts';
 import { problemsCommand } from './problems-command.ts';
 import { spanText, valueColumns, withValue } from './retained-text.ts';
 
@@ -72,6 +78,27 @@ function departureSection({ items: lists }: Items<Departures>): string {
     'reason',
     'address',
   ]);
+}
+
+/** Has no items for a caller who may read no payloads, or from an older broker. */
+function lastMessagesOf(
+  api: AdminClient,
+  query: ApiQuery<'get /last-messages'>,
+): Promise<Items<ApiItem<'get /last-messages'>>> {
+  return api.call('get /last-messages', { query }).catch(error => {
+    if (error instanceof ApiError && [403, 404].includes(error.status)) return { items: [] };
+    throw error;
+  });
+}
+
+function lastMessageRow(message: ApiItem<'get /last-messages'>): Row {
+  const bytes = Buffer.from(message.previewBase64, 'base64');
+  const isCut = bytes.length < message.payloadBytes;
+  // A cut payload may end inside a character.
+  const text = new TextDecoder().decode(bytes, { stream: isCut }).replace(/\s+/g, ' ');
+  const shown = /[\p{Cc}\uFFFD]/u.test(text) ? `hex ${bytes.toString('hex')}` : text;
+  const sent = new Date(message.atMs).toISOString();
+  return { ...message, sent, payload: isCut ? `${shown}…` : shown };
 }
 
 function stateText(session: ApiAnswer<'get /clients/{clientId}'> | null): string {
@@ -142,7 +169,8 @@ export const reportCommands: readonly CtlCommand[] = [
   },
   {
     usage: 'diagnose <clientId>',
-    summary: "a client's refusals, takeovers, departures and subscriptions, connected or not",
+    summary:
+      "a client's refusals, takeovers, departures, last messages and subscriptions, connected or not",
     options: [...paging, tenantOption],
     async run(api, [clientId], values) {
       const params = { clientId };
@@ -152,7 +180,14 @@ export const reportCommands: readonly CtlCommand[] = [
         .catch(nullIfMissing);
       const refused = await api.call('get /refused', { query: { clientId, ...tenant } });
       const departures = await departuresOf(api, { clientId, ...tenant }, !session?.connection);
-      if (session === null && refused.items.length + departures.items.length === 0) {
+      const lastMessages = await lastMessagesOf(api, {
+        clientId,
+        mountPoint: session === null ? tenant.mountPoint : (session.mountPoint ?? ''),
+      });
+      if (
+        session === null &&
+        [refused, departures, lastMessages].every(one => one.items.length === 0)
+      ) {
         const fault = `the client ${JSON.stringify(clientId)} has no session, and no recent refusal or departure`;
         throw new ApiError(
           404,
@@ -166,11 +201,17 @@ export const reportCommands: readonly CtlCommand[] = [
         { params, query: queryOf(values) },
         values,
       ).catch(nullIfMissing)) ?? { items: [] };
-      if (values.json) return print({ session, refused, departures, subscriptions });
+      if (values.json) return print({ session, refused, departures, lastMessages, subscriptions });
       report(
         stateText(session),
         refusalSection(refused),
         departureSection(departures),
+        section('Last messages', { items: lastMessages.items.map(lastMessageRow) }, [
+          'sent',
+          'topic',
+          'payloadBytes',
+          'payload',
+        ]),
         section(
           'Subscriptions',
           { ...subscriptions, items: subscriptions.items.map(withSuspension) },

@@ -96,6 +96,7 @@ export interface AdminConfig {
   readonly proxy?: AdminProxyConfig | undefined;
   readonly loginSeconds: number;
   readonly requestsPerSecondMax: number;
+  readonly lastMessagesBytesMax: number;
 }
 
 export const adminKeys: Keys<AdminConfig> = {
@@ -140,5 +141,12 @@ export const adminKeys: Keys<AdminConfig> = {
     type: integer(1, 100_000),
     default: 100,
     help: 'Requests per second for each token, user or anonymous address. More are refused with 429.',
+  },
+  lastMessagesBytesMax: {
+    type: integer(0, 1024 ** 3),
+    default: 32 * 1024 ** 2,
+    help:
+      'Bytes of memory in which each home keeps the start of its clients’ last messages, for the ' +
+      'dashboard and the API. 0 keeps none, and so does a broker without `port`.',
   },
 };

@@ -1,0 +1,48 @@
+/** The route that lists what clients have last sent. */
+import { z } from 'zod';
+import { route } from '../http/route.ts';
+import { topicSearch } from '../wording/search.ts';
+import { mountPoint, tenantQuery } from './fields/tenant-field.ts';
+import { home } from './home-field.ts';
+import { pageQuery } from './paging.ts';
+
+const text = z.string().max(65_535);
+
+/** It is not for tenants, because a caller who is confined to one may read no payloads. */
+export const lastMessagesRoute = route({
+  method: 'get',
+  path: '/last-messages',
+  summary:
+    'The last message on each of a client’s latest eight topics, connected or not, the newest first.',
+  scope: 'read',
+  query: z.strictObject({
+    limit: pageQuery.limit,
+    clientId: text.optional().describe('Without it, the messages of all clients.'),
+    ...tenantQuery,
+    search: text.optional().describe('Part of the topic, ignoring case, or a topic filter.'),
+  }),
+  answer: z.object({
+    items: z.array(
+      z.object({
+        home,
+        clientId: text,
+        mountPoint,
+        topic: text,
+        atMs: z.int().describe('Wall time.'),
+        retain: z.boolean(),
+        payloadBytes: z.int().min(0),
+        previewBase64: z.base64().describe('The first 128 bytes of the payload.'),
+      }),
+    ),
+    isKept: z.boolean().describe('False if `admin.lastMessagesBytesMax` is 0.'),
+  }),
+  async run({ query }, { broker }) {
+    const isWanted = query.search ? topicSearch(query.search) : () => true;
+    const found = await broker.lastMessages.list({ ...query, isWanted });
+    const items = found.map(({ preview, ...rest }) => ({
+      ...rest,
+      previewBase64: Buffer.from(preview).toString('base64'),
+    }));
+    return { items, isKept: broker.lastMessages.bytesMax > 0 };
+  },
+});
