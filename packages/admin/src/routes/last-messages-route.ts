@@ -29,6 +29,7 @@ export const lastMessagesRoute = route({
         mountPoint,
         topic: text,
         atMs: z.int().describe('Wall time.'),
+        qos: z.int().min(0).max(2),
         retain: z.boolean(),
         payloadBytes: z.int().min(0),
         previewBase64: z.base64().describe('The first 128 bytes of the payload.'),

@@ -14,10 +14,12 @@ import { FrameReader, PacketType, ReasonCode } from '@godwit/protocol';
 import { PublishView } from '@godwit/protocol/internal';
 import type { Connection } from '../connection/connection.ts';
 import type { Durability } from '../durable/durability.ts';
+import type { BurstSampler } from '../inspect/burst-sampler.ts';
+import { lastTopicsMax } from '../inspect/last-messages.ts';
 import type { LoadMonitor } from '../load/load-monitor.ts';
 import { CopyArena } from '../message/copy-arena.ts';
 import { Message } from '../message/message.ts';
-import { PublishRun } from '../message/publish-run.ts';
+import { PublishRun, runPacketsMax } from '../message/publish-run.ts';
 import { SharedBlock } from '../message/shared-block.ts';
 import type { MessageCounts } from '../metrics/message-counts.ts';
 import type { Metrics } from '../metrics/metrics.ts';
@@ -34,6 +36,7 @@ export interface LaneContext {
   readonly router: Router;
   readonly load: LoadMonitor;
   readonly durability: Durability | null;
+  readonly sampler: BurstSampler | null;
 }
 
 /** A run of at least this size to this many receivers is copied once and shared by all. */
@@ -48,9 +51,11 @@ export class FastLane {
   /** The run's publisher and the route of its last packet; null while there is no run. */
   #from: Connection | null;
   #route: Route | null;
-  /** For each change of topic within the run: the topic before it, and the offset of the change. */
-  readonly #earlierTopics: string[] = [];
+  /** For each change of topic within the run: the route before it, and the offset of the change. */
+  readonly #earlierRoutes: Route[] = [];
   readonly #topicEnds: number[] = [];
+  /** For each change of topic, the size of the payload before it. */
+  readonly #earlierPayloadBytes = new Int32Array(runPacketsMax);
   /** The last two packets of the run have QoS 0 and the same topic, so the next one may too. */
   #isRepeating = false;
   /** Receivers that need the packets one by one. */
@@ -78,10 +83,12 @@ export class FastLane {
     const { reader } = connection;
     const last = this.#route!;
     const isAlike = this.#from === connection && (last === route || haveSameReceivers(last, route));
+    const { lastPayloadBytes } = this.#run;
     if (isAlike && this.#run.extend(reader, view)) {
       this.#isRepeating = last === route && view.qos === 0;
       if (last === route) return;
-      this.#earlierTopics.push(last.topic);
+      this.#earlierPayloadBytes[this.#topicEnds.length] = lastPayloadBytes;
+      this.#earlierRoutes.push(last);
       this.#topicEnds.push(reader.start);
       this.#route = route;
       return;
@@ -98,17 +105,13 @@ export class FastLane {
     return this.#run.repeat(connection.reader, connection.payloadBytesMax);
   }
 
-  /** The size of the topic and properties of the packet that {@link repeat} has added. */
-  get headBytes(): number {
-    return this.#run.headBytes;
-  }
-
   /** Forwards the run, if there is one. */
   flush(): void {
     const run = this.#run;
     const from = this.#from;
     if (from === null) return;
-    const { metrics, received, load } = this.#context;
+    const { metrics, received, load, sampler } = this.#context;
+    if (sampler !== null) this.#sample(sampler, run, from);
     metrics.messagesReceived += run.count;
     received.add(from.version, run.qos, run.count, run.payloadBytes);
     if (run.qos === 0 && load.isOverloaded) {
@@ -117,7 +120,7 @@ export class FastLane {
     } else if (this.#route!.groups.length > 0) this.#share(run, from, this.#route!);
     else this.#forward(run, from, this.#route!);
     run.clear();
-    while (this.#topicEnds.pop() !== undefined) this.#earlierTopics.pop();
+    while (this.#topicEnds.pop() !== undefined) this.#earlierRoutes.pop();
     this.#isRepeating = false;
     this.#from = null;
     this.#route = null;
@@ -128,6 +131,14 @@ export class FastLane {
     this.#reader = new FrameReader(largeSlabBytes);
     this.#view.release();
     this.#message.release();
+  }
+
+  /** Notes the run's last packet, and the packet before each of its last changes of topic. */
+  #sample(sampler: BurstSampler, run: PublishRun, from: Connection): void {
+    const ends = this.#topicEnds;
+    for (let i = Math.max(0, ends.length - lastTopicsMax); i < ends.length; i += 1)
+      sampler.note(from, this.#earlierRoutes[i], run, ends[i], this.#earlierPayloadBytes[i], false);
+    sampler.note(from, this.#route!, run, run.end, run.lastPayloadBytes, false);
   }
 
   #forward(run: PublishRun, from: Connection, { subscriptions }: Route): void {
@@ -188,7 +199,7 @@ export class FastLane {
     let changes = 0;
     while (reader.next()) {
       if (changes < topicEnds.length && start + reader.start === topicEnds[changes]) changes += 1;
-      const topic = changes < topicEnds.length ? this.#earlierTopics[changes] : route.topic;
+      const { topic } = changes < topicEnds.length ? this.#earlierRoutes[changes] : route;
       view.read(reader.bytes, reader.header, reader.bodyStart, reader.end, from.version);
       message.setView(view, topic, from.client.clientId, reader.start, from.isMqtt5);
       if (view.messageExpiryAt >= 0) message.startExpiry(this.#context.clock.steadyMs());

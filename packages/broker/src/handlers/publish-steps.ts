@@ -1,7 +1,6 @@
 /** Takes a client's authorized message through its route's steps, and then delays or accepts it. */
 import { ReasonCode } from '@godwit/protocol';
 import type { Connection } from '../connection/connection.ts';
-import type { BurstSampler } from '../inspect/burst-sampler.ts';
 import { encodeMessage } from '../message/encode-message.ts';
 import type { Message } from '../message/message.ts';
 import type { DelayedMessages } from '../publishing/delayed-messages.ts';
@@ -17,19 +16,15 @@ import {
 } from './publish-acceptance.ts';
 import type { PublishRoutes } from './publish-routes.ts';
 
-export interface StepsContext extends AcceptanceContext {
-  readonly sampler: BurstSampler | null;
-}
-
 export class PublishSteps {
-  readonly #context: StepsContext;
+  readonly #context: AcceptanceContext;
   readonly #routes: PublishRoutes;
   readonly #acceptance: PublishAcceptance;
   readonly #delayed: DelayedMessages;
   readonly #publisher: LocalPublisher;
 
   constructor(
-    context: StepsContext,
+    context: AcceptanceContext,
     routes: PublishRoutes,
     acceptance: PublishAcceptance,
     delayed: DelayedMessages,
@@ -58,7 +53,14 @@ export class PublishSteps {
     if (connection.site?.isDryRun)
       return acknowledge(connection, message, packetId, ReasonCode.success);
     const { sampler } = this.#context;
-    sampler?.note(connection, route, received, received.retain);
+    sampler?.note(
+      connection,
+      route,
+      received,
+      received.payloadEnd,
+      received.payloadSize,
+      received.retain,
+    );
     // A message that has waited for its permission belongs to no chunk, and is no longer live.
     if (received.frames === null) sampler?.flush();
     const seconds = this.#routes.delayOf(connection);

@@ -28,6 +28,7 @@ import { storedInflightMax } from '../session/session-store.ts';
 import type { Features } from '../settings/features.ts';
 import type { FastLane } from './fast-lane.ts';
 import {
+  type AcceptanceContext,
   acknowledge,
   PublishAcceptance,
   recordRefusal,
@@ -35,9 +36,9 @@ import {
 } from './publish-acceptance.ts';
 import { PublishPermission } from './publish-permission.ts';
 import { PublishRoutes, type RoutesContext } from './publish-routes.ts';
-import { PublishSteps, type StepsContext } from './publish-steps.ts';
+import { PublishSteps } from './publish-steps.ts';
 
-export interface PublishContext extends StepsContext, ControlContext, RoutesContext {
+export interface PublishContext extends AcceptanceContext, ControlContext, RoutesContext {
   readonly features: Features;
   readonly checkPayloadFormat: boolean;
   readonly turns: Turns;
@@ -87,11 +88,7 @@ export class PublishHandler {
   /** Handles the connection's current packet, a PUBLISH. */
   onPublish(connection: Connection): void | Promise<void> {
     const { reader, skipped } = connection;
-    const { sampler } = this.#context;
-    if (skipped === null && this.#lane.repeat(connection)) {
-      sampler?.noteRepeat(reader.bodyStart + this.#lane.headBytes, reader.end);
-      return undefined;
-    }
+    if (skipped === null && this.#lane.repeat(connection)) return undefined;
     const view = this.#view;
     view.read(reader.bytes, reader.header, reader.bodyStart, reader.end, connection.version);
     releaseSoon(this, reader.end - reader.start);
@@ -116,7 +113,6 @@ export class PublishHandler {
       (view.qos === 0 || this.#isNumberedPlain(connection, view))
     ) {
       this.#lane.add(connection, route, view);
-      sampler?.note(connection, route, view, false);
       return undefined;
     }
     this.#lane.flush();

@@ -1,13 +1,13 @@
 /**
  * Picks the messages that go into `LastMessages`. While a chunk is being read, a message only leaves
- * its offsets in a ring, which advances when the topic changes. At the chunk's end, the newest message
- * of each topic in the ring is copied. So a burst costs eight copies at most, and its last message is
- * always among them.
+ * its offsets in a ring, which advances when the topic changes. At the chunk's end, the ring's
+ * messages are copied. Of chunks that overflow the ring in quick succession, only the last message is.
+ * So bulk traffic costs one copy per chunk, and a client's very last message is never missed.
  */
-import type { PublishParts } from '@godwit/protocol';
 import type { Route } from '../routing/route.ts';
 import type { SteadyClock } from '../time/steady-clock.ts';
 import {
+  type ClientMessages,
   type LastMessages,
   lastTopicsMax,
   type Publisher,
@@ -15,6 +15,9 @@ import {
 } from './last-messages.ts';
 
 type Sample = { -readonly [Key in keyof SentMessage]: SentMessage[Key] };
+
+/** The least time between two full copies of a ring that has overflowed. */
+const fullSampleMs = 100;
 
 const none = new Uint8Array(0);
 
@@ -35,30 +38,31 @@ export class BurstSampler {
       bytes: none,
       payloadStart: 0,
       payloadEnd: 0,
+      qos: 0,
       retain: false,
     }));
   }
 
   /** Notes a message. Its bytes must stay unchanged until {@link flush}. */
-  note(from: Publisher, route: Route, message: PublishParts, retain: boolean): void {
+  note(
+    from: Publisher,
+    route: Route,
+    { bytes, qos }: Pick<SentMessage, 'bytes' | 'qos'>,
+    payloadEnd: number,
+    payloadBytes: number,
+    retain: boolean,
+  ): void {
     if (this.#from !== from) {
       this.flush();
       this.#from = from;
     } else if (this.#at(this.#changes).route !== route) this.#changes += 1;
     const sample = this.#at(this.#changes);
-    // A needless store would cost a write barrier.
-    if (sample.route !== route) sample.route = route;
-    if (sample.bytes !== message.bytes) sample.bytes = message.bytes;
-    sample.payloadStart = message.payloadStart;
-    sample.payloadEnd = message.payloadEnd;
-    sample.retain = retain;
-  }
-
-  /** Notes a message that has the topic, the flags and the buffer of the last one. */
-  noteRepeat(payloadStart: number, payloadEnd: number): void {
-    const sample = this.#at(this.#changes);
-    sample.payloadStart = payloadStart;
+    sample.route = route;
+    sample.bytes = bytes;
+    sample.payloadStart = payloadEnd - payloadBytes;
     sample.payloadEnd = payloadEnd;
+    sample.qos = qos;
+    sample.retain = retain;
   }
 
   flush(): void {
@@ -66,11 +70,10 @@ export class BurstSampler {
     if (from === null) return;
     const nowMs = this.#clock.calendarMs();
     const last = this.#changes;
+    const isThinned = last >= lastTopicsMax && !isFullSampleDue(from.lastMessages, nowMs);
     for (let change = Math.max(0, last + 1 - lastTopicsMax); change <= last; change += 1) {
       const sample = this.#at(change);
-      let later = change + 1;
-      while (later <= last && this.#at(later).route !== sample.route) later += 1;
-      if (later > last) this.#kept.add(from, sample, nowMs);
+      if (change === last || !isThinned) this.#kept.add(from, sample, nowMs);
       sample.route = null!;
       sample.bytes = none;
     }
@@ -81,4 +84,12 @@ export class BurstSampler {
   #at(change: number): Sample {
     return this.#ring[change % lastTopicsMax];
   }
+}
+
+/** Whether a client's overflowing ring is copied whole now. If so, the next one has to wait. */
+function isFullSampleDue(entry: ClientMessages | null, nowMs: number): boolean {
+  if (entry === null) return true;
+  if (Math.abs(nowMs - entry.sampledAtMs) < fullSampleMs) return false;
+  entry.sampledAtMs = nowMs;
+  return true;
 }

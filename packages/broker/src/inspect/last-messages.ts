@@ -3,7 +3,7 @@
  * left. It is a cache in memory: when it is full, the clients that have been silent longest are evicted.
  */
 
-import { copyBytes } from '@godwit/protocol/internal';
+import type { QoS } from '@godwit/protocol';
 import type { DatelessClock } from '@godwit/runtime';
 import type { Route } from '../routing/route.ts';
 import { clientKey, isOfTenant, type NamedClient, tenantOf } from '../shares/qualified-name.ts';
@@ -33,6 +33,7 @@ export interface SentMessage {
   readonly bytes: Uint8Array;
   readonly payloadStart: number;
   readonly payloadEnd: number;
+  readonly qos: QoS;
   readonly retain: boolean;
 }
 
@@ -40,6 +41,7 @@ interface LastMessage extends NamedClient {
   readonly topic: string;
   /** Calendar time. */
   readonly atMs: number;
+  readonly qos: QoS;
   readonly retain: boolean;
   readonly payloadBytes: number;
   readonly preview: Uint8Array;
@@ -59,6 +61,7 @@ interface Slot {
   atMs: number;
   /** Orders the messages of one millisecond. */
   number: number;
+  qos: QoS;
   retain: boolean;
   payloadBytes: number;
 }
@@ -72,7 +75,10 @@ export interface ClientMessages {
   previews: Uint8Array;
   /** The part of the cache's size that this client has. */
   bytes: number;
+  /** When the client last moved to the end of the eviction order. */
   orderedAtMs: number;
+  /** When `BurstSampler` last copied all topics of a long burst. */
+  sampledAtMs: number;
 }
 
 /** A connection, which remembers its client's entry. */
@@ -116,10 +122,14 @@ export class LastMessages {
     this.#count += 1;
     slot.number = this.#count;
     slot.atMs = nowMs;
+    slot.qos = message.qos;
     slot.retain = message.retain;
     slot.payloadBytes = payloadEnd - payloadStart;
+    const { previews } = entry;
     const end = Math.min(payloadEnd, payloadStart + previewBytesMax);
-    copyBytes(bytes, payloadStart, end, entry.previews, at * previewBytesMax);
+    // A loop makes no view, and so no garbage.
+    for (let i = payloadStart, j = at * previewBytesMax; i < end; i += 1, j += 1)
+      previews[j] = bytes[i];
     this.#evict();
   }
 
@@ -160,7 +170,7 @@ export class LastMessages {
     let entry = this.#clients.get(key);
     if (entry === undefined) {
       const client = { clientId: from.client.clientId, ...tenantOf(from.client) };
-      entry = { key, client, slots: [], previews: none, bytes: 0, orderedAtMs: 0 };
+      entry = { key, client, slots: [], previews: none, bytes: 0, orderedAtMs: 0, sampledAtMs: 0 };
       this.#clients.set(key, entry);
       this.#grow(entry, clientBytes + 2 * key.length);
     }
@@ -186,7 +196,15 @@ export class LastMessages {
     previews.set(entry.previews);
     entry.previews = previews;
     // `push` would reserve room for 17 slots.
-    entry.slots = slots.concat({ topic, hash, atMs: 0, number: 0, retain: false, payloadBytes: 0 });
+    entry.slots = slots.concat({
+      topic,
+      hash,
+      atMs: 0,
+      number: 0,
+      qos: 0,
+      retain: false,
+      payloadBytes: 0,
+    });
     this.#grow(entry, topicBytes + previewBytesMax + topic.length);
     return slots.length;
   }
@@ -223,8 +241,8 @@ interface Found {
 }
 
 function messageOf({ client, slots, previews }: ClientMessages, slot: Slot): LastMessage {
-  const { topic, atMs, retain, payloadBytes } = slot;
+  const { topic, atMs, qos, retain, payloadBytes } = slot;
   const start = slots.indexOf(slot) * previewBytesMax;
   const preview = previews.slice(start, start + Math.min(payloadBytes, previewBytesMax));
-  return { ...client, topic, atMs: Math.floor(atMs), retain, payloadBytes, preview };
+  return { ...client, topic, atMs: Math.floor(atMs), qos, retain, payloadBytes, preview };
 }

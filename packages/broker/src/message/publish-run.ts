@@ -29,6 +29,8 @@ export class PublishRun {
   count: number;
   /** Bytes of all payloads. */
   payloadBytes: number;
+  /** Bytes of the last packet's payload. */
+  lastPayloadBytes: number;
   /** Bytes of the largest packet. */
   largest: number;
   /** The offset of each packet identifier in {@link bytes}; unused for QoS 0. */
@@ -48,17 +50,13 @@ export class PublishRun {
     this.end = 0;
     this.count = 0;
     this.payloadBytes = 0;
+    this.lastPayloadBytes = 0;
     this.largest = 0;
     this.idsAt = new Uint32Array(runPacketsMax);
   }
 
   get size(): number {
     return this.end - this.start;
-  }
-
-  /** The size of the topic and properties of the last packet, if it has QoS 0. */
-  get headBytes(): number {
-    return this.#headBytes;
   }
 
   /** Adds the reader's current packet. @returns false if it does not continue the run */
@@ -140,6 +138,7 @@ export class PublishRun {
     }
     this.count += 1;
     this.payloadBytes += payloadBytes;
+    this.lastPayloadBytes = payloadBytes;
     if (size > this.largest) this.largest = size;
   }
 }
