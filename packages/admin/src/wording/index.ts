@@ -2,5 +2,5 @@
 export { type AuditSentence, auditLine, auditSentences, type ValueChange } from './audit-text.ts';
 export { importSummary } from './import-text.ts';
 export { loginsText, removalWarning, rightsNotes } from './login-text.ts';
-export { isUnusableName, presets } from './presets.ts';
+export { isUnusableName, mountedRules, presets, rulesInTenant } from './presets.ts';
 export { listText, ruleLimits, ruleText } from './rule-text.ts';

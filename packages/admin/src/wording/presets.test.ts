@@ -1,7 +1,7 @@
 import { deepEqual, equal } from 'node:assert/strict';
 import { test } from 'node:test';
 import { topicMatchesFilter } from '@godwit/protocol';
-import { isUnusableName, presets } from './presets.ts';
+import { isUnusableName, presets, rulesInTenant } from './presets.ts';
 
 const { rules = [] } = presets.at(-1)!;
 
@@ -49,4 +49,13 @@ test('no preset that only reads a topic can take its messages from a shared subs
     reading.map(({ shared }) => shared),
     [false, false],
   );
+});
+
+test('a preset gets the mount points that the user’s attributes fill', () => {
+  const mountPoints = [`t/\${tenant}/`, `s/\${tenant}/\${site}/`, 'fixed/'];
+  const topics = (at: number, attributes = {}) =>
+    rulesInTenant(presets[at].rules!, mountPoints, attributes)[0].topics;
+  deepEqual(topics(3), ['%u/#']);
+  deepEqual(topics(3, { tenant: 'north' }), [`t/\${tenant}/%u/#`]);
+  deepEqual(topics(1, { tenant: 'north' }), ['#']);
 });

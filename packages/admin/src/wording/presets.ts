@@ -75,3 +75,29 @@ export function isUnusableName(name: string, rules: readonly SettingDocument[]):
   const usesName = rules.some(({ allow, topics }) => allow && String(topics).includes('%u'));
   return usesName && /[/+#]/.test(name);
 }
+
+/** Puts a mount point before the rules' topics, because rules see topics with it. `#` needs none. */
+export function mountedRules(
+  rules: readonly SettingDocument[],
+  ...mountPoints: readonly string[]
+): SettingDocument[] {
+  const mounted = (topic: string): string[] =>
+    topic === '#' || mountPoints.length === 0 ? [topic] : mountPoints.map(one => one + topic);
+  return rules.map(rule => ({ ...rule, topics: (rule.topics as string[]).flatMap(mounted) }));
+}
+
+/**
+ * A preset's rules for a user whose attributes may put it into a tenant.
+ * @param mountPoints those of the listeners, with their variables
+ */
+export function rulesInTenant(
+  rules: readonly SettingDocument[],
+  mountPoints: readonly string[] = [],
+  attributes: Readonly<Record<string, string>> = {},
+): SettingDocument[] {
+  const own = mountPoints.filter(mountPoint => {
+    const names = Array.from(mountPoint.matchAll(/\$\{(.+?)\}/g), ([, name]) => name);
+    return names.length > 0 && names.every(name => Object.hasOwn(attributes, name));
+  });
+  return mountedRules(rules, ...own);
+}

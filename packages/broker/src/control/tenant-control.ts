@@ -36,6 +36,11 @@ export class TenantControl {
     return [...new Set(this.#context.tenants.patterns.map(withWildcards))];
   }
 
+  /** The mount points that listeners have had since the start, with their variables. */
+  get patterns(): string[] {
+    return this.#context.tenants.patterns;
+  }
+
   /** Begins to count for the tenants of these listeners. A new mount point recounts all retained messages. */
   addListeners(listeners: readonly { readonly mountPoint?: string | undefined }[]): void {
     const { tenants, retained, refusals } = this.#context;

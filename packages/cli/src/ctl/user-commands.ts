@@ -8,6 +8,7 @@ import {
   removalWarning,
   rightsNotes,
   ruleLimits,
+  rulesInTenant,
 } from '@godwit/admin/wording';
 import { promptedPassword } from '../password-prompt.ts';
 import { confirm } from '../questions.ts';
@@ -83,7 +84,7 @@ export const userCommands: readonly CtlCommand[] = [
     summary: 'adds a user; asks for the password, or reads it from a pipe',
     options: fieldOptions,
     async run(api, [name], values) {
-      const fields = fieldsOf(name, values);
+      const fields = await fieldsOf(api, name, values);
       const secret = await passwordOf(api, values);
       await api.call('post /users', { body: { name, ...fields, ...secret } }).catch(error => {
         const isConflict = error instanceof ApiError && error.status === 409;
@@ -104,7 +105,7 @@ export const userCommands: readonly CtlCommand[] = [
       option('--end-old', 'end the old password now'),
     ],
     async run(api, [name], values) {
-      const fields = fieldsOf(name, values);
+      const fields = await fieldsOf(api, name, values);
       if (values.keepOld && values.endOld)
         throw new UsageError('expected either --keep-old or --end-old');
       const oldPasswordUntilMs = values.endOld ? null : keptUntilMs(values);
@@ -230,36 +231,50 @@ function showRules(rights: UserRights): void {
 }
 
 /** The fields that the options set. @throws UsageError */
-function fieldsOf(
+async function fieldsOf(
+  api: AdminClient,
   name: string,
   values: CtlValues,
-): Omit<ApiBody<'post /users'>, 'name' | 'password'> {
+): Promise<Omit<ApiBody<'post /users'>, 'name' | 'password'>> {
   const { group, preset, allow, deny, attr, clientId, disable, enable } = values;
   if (disable && enable) throw new UsageError('expected either --disable or --enable');
   const texts = (list: CtlValues[string]): string[] =>
     ((list ?? []) as string[]).filter(one => one !== '');
   const fault = (text: string): Error => new UsageError(`--attr ${text}: expected name=value`);
+  const attributes = attr && assignments(texts(attr), fault);
   const rules = [
-    ...(preset === undefined ? [] : presetRules(String(preset), name)),
+    ...(preset === undefined
+      ? []
+      : await presetRules(api, String(preset), name, attributes || undefined)),
     ...texts(allow).map(text => ruleOf('allow', text)),
     ...texts(deny).map(text => ruleOf('deny', text)),
   ];
   return {
     ...(group && { groups: texts(group) }),
     ...((preset ?? allow ?? deny) && { rules }),
-    ...(attr && { attributes: assignments(texts(attr), fault) }),
+    ...(attributes && { attributes }),
     ...(clientId !== undefined && { clientId: String(clientId) || null }),
     ...((disable ?? enable) && { disabled: disable === true }),
   };
 }
 
-function presetRules(preset: string, user: string): readonly Rule[] {
+/** @param attributes the user's new attributes; undefined if it keeps those that it has */
+async function presetRules(
+  api: AdminClient,
+  preset: string,
+  user: string,
+  attributes: Readonly<Record<string, string>> | undefined,
+): Promise<readonly Rule[]> {
   const rules = presets.find(({ name }) => name === preset)?.rules;
   if (rules === undefined)
     throw new UsageError(`--preset ${preset}: expected one of ${presetNames}`);
   if (isUnusableName(user, rules))
     throw new UsageError(`--preset ${preset} needs a user name without /, + and #`);
-  return rules;
+  // A login may be allowed only to write, and the change reports any other fault itself.
+  const query = { search: user, sort: 'name', limit: 1000 } as const;
+  const known = await api.call('get /users', { query }).catch(() => undefined);
+  const stored = known?.items.find(one => one.name === user)?.attributes;
+  return rulesInTenant(rules, known?.mountPoints, attributes ?? stored);
 }
 
 function ruleOf(verdict: 'allow' | 'deny', text: string): Rule {

@@ -104,13 +104,24 @@ export const userRoutes = [
       cursor: z.string().nullable().optional(),
       total: z.int(),
       hasStore: z.boolean().describe('Whether users can be added.'),
+      mountPoints: z
+        .array(text)
+        .optional()
+        .describe('Those of the listeners, with their variables; absent if there is none.'),
     }),
     async run({ query }, system, { pager }) {
       if (!system.passwordFiles?.().length) storeOf(system);
       const page = await pager.page(userList(system, query), query);
       const users = infosOf(system, page.items);
       const shown = query.access ? await withAccess(system, users) : users;
-      return { ...page, items: shown, total: page.total!, hasStore: system.users !== null };
+      const { patterns } = system.broker.tenants;
+      return {
+        ...page,
+        items: shown,
+        total: page.total!,
+        hasStore: system.users !== null,
+        ...(patterns.length > 0 && { mountPoints: patterns }),
+      };
     },
   }),
   route({

@@ -1,14 +1,14 @@
 /** Adds a device in one step, with its password, rights and attributes; or changes one. */
 
 import type { ApiBody } from '@godwit/admin/internal';
-import { isUnusableName, presets } from '@godwit/admin/wording';
-import { systemRandom } from '@godwit/runtime';
+import { isUnusableName, presets, rulesInTenant } from '@godwit/admin/wording';
 import { useSignal } from '@preact/signals';
 import { useRef } from 'preact/hooks';
 import type { User } from '../../api/answers.ts';
 import { api } from '../../api/api.ts';
 import { ApiError } from '../../api/request.ts';
 import { type Document, settingsApi } from '../../api/settings.ts';
+import { newPassword } from '../../format/new-password.ts';
 import { useResource } from '../../live/resource.ts';
 import { announce, FormContext, useFormState, Wrong } from '../../parts/form-state.tsx';
 import { ask } from '../../parts/question.tsx';
@@ -64,12 +64,20 @@ export function UserForm({ user, newName, onSaved }: Props) {
     draft.value = document;
   };
   const fields = { document: draft.value, onChange };
-  const rules = (draft.value.rules ?? []) as readonly Document[];
+  const { data } = useResource('mount points', signal => api.users({ limit: 1 }, signal));
+  // A preset follows the user's tenant until one of its rules is edited.
+  const presetRules = presets[preset.value]?.rules;
+  const attributes = draft.value.attributes as User['attributes'];
+  const document =
+    presetRules && draft.value.rules === presetRules
+      ? { ...draft.value, rules: rulesInTenant(presetRules, data?.mountPoints, attributes) }
+      : draft.value;
+  const rules = (document.rules ?? []) as readonly Document[];
   const submit = (event: SubmitEvent): void => {
     event.preventDefault();
     const secret = secretOf(new FormData(form.element.current!));
     void form.run(async () => {
-      if (await acceptsWiderReceiving(user, rules)) onSaved(await save(user, draft.value, secret));
+      if (await acceptsWiderReceiving(user, rules)) onSaved(await save(user, document, secret));
     });
   };
   return (
@@ -100,7 +108,7 @@ export function UserForm({ user, newName, onSaved }: Props) {
             </p>
           )}
           <RuleEditor
-            key={preset.value}
+            key={`${preset.value} ${JSON.stringify(attributes)} ${data?.mountPoints}`}
             rules={rules}
             onChange={next => onChange({ ...draft.value, rules: next })}
           />
@@ -199,7 +207,7 @@ function Password({ isNew }: { readonly isNew: boolean }) {
   const input = useRef<HTMLInputElement>(null);
   const generated = useSignal('');
   const generate = (): void => {
-    generated.value = btoa(String.fromCharCode(...systemRandom.bytes(18))).replace(/[+/]/g, 'x');
+    generated.value = newPassword();
     input.current!.value = generated.value;
     input.current!.select();
   };
