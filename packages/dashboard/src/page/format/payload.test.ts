@@ -1,6 +1,6 @@
-import { equal, match } from 'node:assert/strict';
+import { deepEqual, equal, match, throws } from 'node:assert/strict';
 import { suite, test } from 'node:test';
-import { longPayload, shortPayload, toBase64 } from './payload.ts';
+import { fromHex, longPayload, previewText, shortPayload, toBase64 } from './payload.ts';
 
 const bytes = (text: string): Uint8Array => new TextEncoder().encode(text);
 
@@ -35,4 +35,17 @@ test('a preview names a picture, and begins near the searched text', () => {
 test('a long payload is encoded whole', () => {
   const payload = Buffer.alloc(20_000, 'äbc!');
   equal(toBase64(payload), payload.toString('base64'));
+});
+
+test('bytes are read as people write them, and half a byte is refused', () => {
+  for (const text of ['00ff', ' 00 FF\r\n', '0x00, 0xff', '00:ff'])
+    deepEqual(fromHex(text), Uint8Array.of(0, 255));
+  deepEqual(fromHex(''), new Uint8Array());
+  for (const text of ['0 f', 'abc', '0x', 'on']) throws(() => fromHex(text), /two hex digits/);
+});
+
+test('a preview is text only if all of it can be read', () => {
+  equal(previewText(Uint8Array.of(0x61, 0x0a, 0xc3), true), 'a ');
+  equal(previewText(Uint8Array.of(0x61, 0xc3), false), '61 c3');
+  equal(previewText(Uint8Array.of(1, 2), false), '01 02');
 });

@@ -53,6 +53,12 @@ export function shortPayload(payload: Uint8Array, search = ''): string {
   return text === undefined ? hexOf(payload.subarray(0, 48)) : text.replaceAll(/\s+/g, ' ').trim();
 }
 
+/** The start of a payload as text, or in hexadecimal if it has a control character or is not UTF-8. */
+export function previewText(start: Uint8Array, isCut: boolean): string {
+  const text = (isCut ? textOf(start) : wholeText(start))?.replaceAll(/\s+/g, ' ');
+  return text === undefined || /\p{Cc}/u.test(text) ? hexOf(start) : text;
+}
+
 /** A payload formatted in full, up to 64 KiB. */
 export function longPayload(payload: Uint8Array): string {
   const text = textOf(payload);
@@ -77,6 +83,17 @@ function indented(text: string): string {
 
 export function hexOf(bytes: Uint8Array): string {
   return Array.from(bytes, byte => byte.toString(16).padStart(2, '0')).join(' ');
+}
+
+/** Reads bytes such as `01 ff`, `01FF` or `0x01, 0xff`. @throws Error for any other text */
+export function fromHex(text: string): Uint8Array {
+  const words = text.split(/[\s,:]+/).map(word => word.replace(/^0x(?=.)/i, ''));
+  const wrong = words.find(word => word.length % 2 === 1 || /[^\da-f]/i.test(word));
+  if (wrong !== undefined)
+    throw new Error(
+      `Expected two hex digits for each byte, as in 01 ff, but got "${wrong.slice(0, 20)}"`,
+    );
+  return Uint8Array.from(words.join('').match(/../g) ?? [], pair => Number.parseInt(pair, 16));
 }
 
 /** As `0010  48 65 6c …  Hel…`. */

@@ -126,6 +126,30 @@ export class Pulse {
       Object.assign(beat, { rate: 0, count: 0, isStale: true });
   }
 
+  /** Adds a value that the broker remembers, unless the page has seen a later one or is listening to the topic. */
+  recall(topic: string, value: Beat['values'][number]): void {
+    const { values: [known] = [], isStale = true } = this.#beats.get(topic) ?? {};
+    if (known !== undefined && (!isStale || known.atMs >= value.atMs)) return;
+    const beat = this.#count(topic, 0);
+    if (beat === undefined) return;
+    // The clocks of browser and broker differ, so this may be the known message, which is more complete.
+    const isKnown =
+      known !== undefined &&
+      value.payload.every((byte, at) => byte === known.payload[at]) &&
+      (value.isCut || known.payload.length === value.payload.length);
+    Object.assign(beat, {
+      values: [isKnown ? { ...known, atMs: value.atMs } : value],
+      isStale: true,
+    });
+    this.#shapeNow += 1;
+  }
+
+  /** Shows the recalled topics now, because no tick runs while the page is not listening. */
+  showRecalled(): void {
+    this.#version.value = this.#version.peek() + 1;
+    this.#shape.value = this.#shapeNow;
+  }
+
   #take(message: Message): void {
     const { topic, payload, retain } = message;
     if (retain && payload.length === 0) {
@@ -133,10 +157,7 @@ export class Pulse {
       this.#removalsNow += 1;
       return;
     }
-    for (let end = topic.indexOf('/'); end !== -1; end = topic.indexOf('/', end + 1)) {
-      this.#count(topic.slice(0, end));
-    }
-    const beat = this.#count(topic);
+    const beat = this.#count(topic, 1);
     if (beat === undefined) return;
     if (beat.values.length === 0) this.#shapeNow += 1;
     const properties = propertiesOf(message);
@@ -152,7 +173,15 @@ export class Pulse {
     beat.isStale = false;
   }
 
-  #count(path: string): Beat | undefined {
+  /** Counts messages for a topic and its parent levels. @returns the topic's beat, if it has room */
+  #count(topic: string, messages: number): Beat | undefined {
+    for (let end = topic.indexOf('/'); end !== -1; end = topic.indexOf('/', end + 1)) {
+      this.#countPath(topic.slice(0, end), messages);
+    }
+    return this.#countPath(topic, messages);
+  }
+
+  #countPath(path: string, messages: number): Beat | undefined {
     let beat = this.#beats.get(path);
     if (beat === undefined) {
       if (this.#beats.size >= pathsMax) return undefined;
@@ -162,7 +191,7 @@ export class Pulse {
       this.#names.set(prefix, (this.#names.get(prefix) ?? new Set<string>()).add(name));
       this.#shapeNow += 1;
     }
-    beat.count += 1;
+    beat.count += messages;
     return beat;
   }
 

@@ -1,11 +1,12 @@
 /**
- * The expanded part of the topic tree: topics with retained messages or live traffic. A branch is
+ * The expanded part of the topic tree: topics with retained messages, last messages or live traffic. A branch is
  * identified by its prefix, such as `site/north/`; the root's prefix is empty.
  */
 import { type ReadonlySignal, signal } from '@preact/signals';
 import type { TopicLevel } from '../api/answers.ts';
 import { api } from '../api/api.ts';
 import type { Pulse } from './pulse.ts';
+import { recallTopics } from './recall-topics.ts';
 
 /** The names of a level that are fetched and shown at once. */
 const namesOfPage = 200;
@@ -151,12 +152,12 @@ export class TopicTree {
     // A topic may begin with `/`: then its first level is empty, and not the top.
     const asked = prefix === '' ? undefined : prefix.slice(0, -1);
     try {
-      const { items, next } = await api.topics({
-        prefix: asked,
-        offset,
-        limit: shownMax - offset,
-        leaves: true,
-      });
+      const [{ items, next }] = await Promise.all([
+        api.topics({ prefix: asked, offset, limit: shownMax - offset, leaves: true }),
+        // A refresh of the root stands for all open branches.
+        (prefix === '' || !this.#branches.peek().has(prefix)) &&
+          recallTopics(this.#pulse, prefix && `${prefix}#`),
+      ]);
       this.#set(prefix, { levels: [...known, ...items], next, shownMax });
       this.#error.value = undefined;
       return items;

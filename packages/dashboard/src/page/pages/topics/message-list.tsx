@@ -69,7 +69,9 @@ function MessageRow({ atMs, message }: TailMessage) {
       >
         <summary>
           <time class="quiet">{retain ? 'earlier' : clockTime(atMs)}</time>
-          <span class="topic">{topic}</span>
+          <span class="topic" title={topic}>
+            <bdi dir="ltr">{topic}</bdi>
+          </span>
           <span class="payload">{shortPayload(shown) || <i class="quiet">empty</i>}</span>
           <span class="origin quiet">
             <span>{origin.publisher}</span>{' '}

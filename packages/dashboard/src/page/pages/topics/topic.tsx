@@ -1,14 +1,15 @@
 /** The pane beside the tree: a topic's value, who sent it, who gets it, who was refused, and its messages. */
 import { systemClock } from '@godwit/runtime';
-import { useEffect, useMemo, useRef, useState } from 'preact/hooks';
+import { useEffect, useRef, useState } from 'preact/hooks';
 import type { RetainedSummary } from '../../api/answers.ts';
 import { api } from '../../api/api.ts';
 import { streamsApi } from '../../api/streams.ts';
-import { fromBase64, shortPayload, wholeText } from '../../format/payload.ts';
+import { fromBase64, previewText, shortPayload, wholeText } from '../../format/payload.ts';
 import { ago, fullTime } from '../../format/times.ts';
 import { counted } from '../../format/units.ts';
 import { originOf, propertiesOf, reconnects } from '../../live/mqtt.ts';
 import type { Value } from '../../live/pulse.ts';
+import { recallTopics } from '../../live/recall-topics.ts';
 import { useChange, useResource } from '../../live/resource.ts';
 import { seenTopics } from '../../live/seen-topics.ts';
 import { type TailMessage, useTail } from '../../live/tail.ts';
@@ -66,7 +67,12 @@ function Details({ name }: { readonly name: string }) {
     refreshMs,
   );
   useChange(retainedEdits.value, reload);
-  const [earlier, isCurrent] = useMemo(() => seenBefore(name), []);
+  const [[earlier, isCurrent], setSeen] = useState(() => seenBefore(name));
+  // A link may lead here before the tree has the topic's last message.
+  useResource(name, async () => {
+    await recallTopics(seenTopics.peek().pulse, name);
+    if (tail.count.peek() === 0) setSeen(seenBefore(name));
+  });
   const messages = tail.messages.value;
   const [last, previous] = latestValues(messages, earlier, isCurrent);
   const isDeleted = last?.origin.retain && last.payload.length === 0;
@@ -90,9 +96,7 @@ function Details({ name }: { readonly name: string }) {
       />
       {last === undefined || isDeleted ? (
         <p class="topic-value quiet">
-          {isDeleted
-            ? 'The retained message was deleted.'
-            : 'No message has come while this page was open.'}
+          {isDeleted ? 'The retained message was deleted.' : <NoValue name={name} />}
         </p>
       ) : (
         <TopicValue
@@ -117,6 +121,19 @@ function Details({ name }: { readonly name: string }) {
         <MessageList messages={messages} isOfOneTopic />
       </section>
     </>
+  );
+}
+
+/** Stands for a value that the page does not have, or has only the start of. */
+function NoValue({ name }: { readonly name: string }) {
+  const [value] = seenTopics.value.pulse.of(name)?.values ?? [];
+  if (!value?.isCut || value.origin.retain)
+    return <>No message has come while this page was open.</>;
+  return (
+    <span class="words">
+      The message of {fullTime(value.atMs)} began with{' '}
+      <code>{previewText(value.payload.subarray(0, 128), true)}</code>. The next one is shown whole.
+    </span>
   );
 }
 

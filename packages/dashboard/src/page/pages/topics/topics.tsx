@@ -9,6 +9,7 @@ import { fromBase64, shortPayload } from '../../format/payload.ts';
 import { bytes, count, counted, duration, rate } from '../../format/units.ts';
 import { reconnects } from '../../live/mqtt.ts';
 import { type Pulse, pathsMax } from '../../live/pulse.ts';
+import { recallTopics } from '../../live/recall-topics.ts';
 import { useChange, useResource } from '../../live/resource.ts';
 import { seenTopics } from '../../live/seen-topics.ts';
 import { useSettled } from '../../live/settled.ts';
@@ -157,7 +158,8 @@ interface TreeProps {
 function NothingFound({ search }: { readonly search: string }) {
   return (
     <Empty title="No matching topics">
-      A topic without a retained message is found once a message passes while this page is open.
+      A topic without a retained message is found if it is among a client’s last messages, or once a
+      message passes while this page is open.
       {!/[+#]/.test(search) && (
         <>
           {' '}
@@ -181,7 +183,10 @@ function Found({
   const isLarge = (updates.latest.peek()?.now.retainedMessages ?? 0) > manyRetained;
   const { data, error, reload } = useResource(
     JSON.stringify([search, inPayloads, reserved, reconnects.value]),
-    signal => api.findRetained({ search, inPayloads }, reserved, deletedMax, signal),
+    async signal => {
+      await recallTopics(pulse, search);
+      return api.findRetained({ search, inPayloads }, reserved, deletedMax, signal);
+    },
     isLarge ? 60_000 : refreshMs,
   );
   useChange(retainedEdits.value + (isLarge ? 0 : pulse.removals.value), reload);
