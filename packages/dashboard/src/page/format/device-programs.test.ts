@@ -4,7 +4,13 @@ import { deviceHosts, devicePrograms } from './device-programs.ts';
 
 const page =
   '# A\n## C\nBuild it.\n```c\ntrust(); // TLS\nmqtts://broker.example:8883 sensor-7\n```\n';
-const settings = { host: 'sensor-7.lan', port: '1', hasTls: true, name: 'pump-8883' };
+const settings = {
+  host: 'sensor-7.lan',
+  port: '1',
+  hasTls: true,
+  name: 'pump-8883',
+  password: 'secret',
+};
 
 test('each value is filled in once, and a plain listener drops the lines for TLS', () => {
   for (const text of [page, page.replaceAll('\n', '\r\n')]) {
@@ -37,4 +43,12 @@ test('the first host is one that a device can reach, and that the certificate ha
     ['192.0.2.2', 'localhost', '', '192.0.2.2'],
   ])
     equal(deviceHosts(bound, browsed, certified)[0], first);
+});
+
+test('a program has the password, or no login at all', () => {
+  const text = '# A\n## C\n```c\nlogin("secret"); // login\nrun();\n```\n';
+  const codeWith = (password: string | null) =>
+    devicePrograms(text, { ...settings, password })[0].code;
+  equal(codeWith('x8883x'), 'login("x8883x"); // login\nrun();\n');
+  equal(codeWith(null), 'run();\n');
 });

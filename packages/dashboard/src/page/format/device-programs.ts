@@ -8,6 +8,8 @@ export interface DeviceSettings {
   readonly hasTls: boolean;
   /** The device's user name and client identifier. */
   readonly name: string;
+  /** Null if the device needs no login. */
+  readonly password: string | null;
 }
 
 export interface DeviceProgram {
@@ -22,20 +24,29 @@ const isPlainName = (text: string): boolean => /^[\w.-]+$/.test(text);
 
 export const isLoopback = (host: string): boolean => /^(localhost|127\.[\d.]+|\[::1\])$/.test(host);
 
-/** @returns no programs unless the host and the name are plain names, and the port is a number */
+/** Whether the host, the name and the password are plain names, and the port is a number. */
+export function fitsPrograms({ host, port, name, password }: DeviceSettings): boolean {
+  return [host, name, password ?? name].every(isPlainName) && /^\d+$/.test(port);
+}
+
+/** @returns no programs unless the settings pass {@link fitsPrograms} */
 export function devicePrograms(page: string, settings: DeviceSettings): DeviceProgram[] {
-  const { host, port, hasTls, name } = settings;
-  if (![host, name].every(isPlainName) || !/^\d+$/.test(port)) return [];
+  const { host, port, hasTls, name, password } = settings;
+  if (!fitsPrograms(settings)) return [];
   const values: Record<string, string> = {
     'broker.example': host,
     '8883': port,
     'sensor-7': name,
+    secret: password ?? '',
     'mqtts:': hasTls ? 'mqtts:' : 'mqtt:',
   };
-  const lines = page.split(/\r?\n/).filter(line => hasTls || !/ (#|\/\/) TLS$/.test(line));
+  const lines = page
+    .split(/\r?\n/)
+    .filter(line => hasTls || !/ (#|\/\/) TLS$/.test(line))
+    .filter(line => password !== null || !/ (#|\/\/) login$/.test(line));
   const filled = lines
     .join('\n')
-    .replace(/broker\.example|8883|sensor-7|mqtts:/g, at => values[at]);
+    .replace(/broker\.example|8883|sensor-7|secret|mqtts:/g, at => values[at]);
   return filled
     .split(/^## /m)
     .slice(1)

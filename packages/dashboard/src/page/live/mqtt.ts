@@ -119,7 +119,11 @@ export async function follow(
 }
 
 /** @returns whether anybody got it, as far as the broker tells @throws PublishError */
-export async function publish(topic: string, payload: string, init: PublishInit): Promise<boolean> {
+export async function publish(
+  topic: string,
+  payload: string | Uint8Array,
+  init: PublishInit,
+): Promise<boolean> {
   const client = await connected();
   const { reasonCode } = await client.publish(topic, payload, { ...init, timeoutMs: 10_000 });
   return reasonCode !== noSubscribers;

@@ -14,7 +14,7 @@ import { saveFile } from '../../parts/save-file.ts';
 import { SearchField } from '../../parts/search-field.tsx';
 import { Empty, Failed, Loading } from '../../parts/states.tsx';
 import { linkTo, place } from '../../router.ts';
-import { mayGrant } from '../../session.ts';
+import { mayGrant, mayRead } from '../../session.ts';
 import { ManyUsersDialog, type UserFilter } from './many-users-dialog.tsx';
 import { UserImport } from './user-import.tsx';
 
@@ -82,6 +82,11 @@ export function Users() {
                 <a class="button" href={linkTo('/users', { import: true })}>
                   Import
                 </a>
+                {mayRead.value && (
+                  <a class="button" href={linkTo('/connect')}>
+                    Connect a device
+                  </a>
+                )}
                 <a class="button" href={linkTo('/user')}>
                   New user or device
                 </a>

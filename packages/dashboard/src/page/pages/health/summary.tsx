@@ -23,23 +23,39 @@ const manyClients = 50_000;
 
 export function Summary({ status }: { readonly status: Status | undefined }) {
   const now = updates.latest.value?.now;
+  const clients = useClients();
+  const isEmpty = [clients.online, clients.offline].every(
+    one => one?.total === 0 && !isPartial(one),
+  );
   return (
-    <ul class="summary" aria-label="Summary">
-      <Clients />
-      <Tile
-        title="Messages"
-        path="/topics"
-        figure={now && atLeast() + rate(perSecond('received'))}
-        unit="in/s"
-      >
-        <span>
-          {atLeast()}
-          {rate(perSecond('sent'))} out/s
-        </span>
-        <Dropped />
-      </Tile>
-      <Storage state={status?.storage} />
-    </ul>
+    <>
+      <ul class="summary" aria-label="Summary">
+        <Clients {...clients} />
+        <Tile
+          title="Messages"
+          path="/topics"
+          figure={now && atLeast() + rate(perSecond('received'))}
+          unit="in/s"
+        >
+          <span>
+            {atLeast()}
+            {rate(perSecond('sent'))} out/s
+          </span>
+          <Dropped />
+        </Tile>
+        <Storage state={status?.storage} />
+      </ul>
+      {isEmpty && <FirstSteps />}
+    </>
+  );
+}
+
+function FirstSteps() {
+  return (
+    <p class="first-steps words">
+      No device is connected. <a href={linkTo('/connect')}>Connect a device</a> to get a program for
+      it, and then find its messages under <a href={linkTo('/topics')}>Topics</a>.
+    </p>
   );
 }
 
@@ -60,13 +76,13 @@ function Dropped() {
 }
 
 /** Counts the clients that have signed in. An open connection may still be waiting for its login. */
-function Clients() {
+function useClients() {
   const now = updates.latest.value?.now;
   const isLarge = now !== undefined && now.sessions + now.retainedMessages > manyClients;
   const one = { limit: 1 };
   const online = useResource(
     `${isLarge}`,
-    signal => api.clients({ ...one, connected: true }, signal),
+    signal => api.clients({ ...one, connected: true, admins: false }, signal),
     isLarge ? refreshMs : 2000,
   ).data;
   const offline = useResource(
@@ -78,6 +94,11 @@ function Clients() {
         : api.offlineClients({ ...one, leftovers: false }, signal)),
     isLarge ? refreshMs : 5000,
   ).data;
+  return { online, offline, isLarge };
+}
+
+function Clients({ online, offline, isLarge }: ReturnType<typeof useClients>) {
+  const now = updates.latest.value?.now;
   return (
     <Tile
       title="Clients"

@@ -1,36 +1,34 @@
-/** The manual's programs for a device, with this broker's address, and the device's attempts. */
+/**
+ * The form that adds a device: it stores a user if the listener needs one, and leads to the device's
+ * page. A device whose login is managed elsewhere, or exists already, gets its program here.
+ */
+import { mountedRules } from '@godwit/admin/wording';
+import { topicMatchesFilter } from '@godwit/protocol';
 import { api } from '../../api/api.ts';
 import { call } from '../../api/request.ts';
-import {
-  type DeviceSettings,
-  deviceHosts,
-  devicePage,
-  devicePrograms,
-  isLoopback,
-} from '../../format/device-programs.ts';
+import { deviceHosts, fitsPrograms, isLoopback } from '../../format/device-programs.ts';
+import { newPassword } from '../../format/new-password.ts';
 import { sentence } from '../../format/units.ts';
+import { type AddedDevice, addedDevice } from '../../live/added-device.ts';
 import { useResource } from '../../live/resource.ts';
 import { useSettled } from '../../live/settled.ts';
 import { ManualLink } from '../../manual-link.tsx';
-import { Choice } from '../../parts/choice.tsx';
-import { copyText } from '../../parts/clipboard.ts';
-import { attempt } from '../../parts/notices.tsx';
-import { saveFile } from '../../parts/save-file.ts';
+import { announce, FormContext, useFormState, Wrong } from '../../parts/form-state.tsx';
 import { Empty, Failed, Loading } from '../../parts/states.tsx';
-import { linkTo, place, refine } from '../../router.ts';
-import { DeviceAttempts } from './device-attempts.tsx';
-import { allPages, textOf } from './manual-texts.ts';
-import { Markdown } from './markdown.tsx';
+import { goTo, linkTo, place, refine } from '../../router.ts';
+import { mayGrant } from '../../session.ts';
+import { DeviceSetup } from './device-program.tsx';
 
+const deviceRules = [{ allow: ['publish', 'subscribe'], topics: ['devices/%u/#'] }];
+
+type Attributes = Readonly<Record<string, string>>;
 type Facts = Awaited<ReturnType<typeof loadFacts>>;
 
 async function loadFacts(signal: AbortSignal) {
-  const [status, config, certificates, pages, text] = await Promise.all([
+  const [status, config, certificates] = await Promise.all([
     api.status(signal),
     api.config(signal),
     call('get /certificates', { signal }),
-    allPages(),
-    textOf(devicePage),
   ]);
   const values = new Map(config.items.map(({ key, value }) => [key, value]));
   const settingOf = (port: string, at: number, name: string): unknown => {
@@ -40,6 +38,9 @@ async function loadFacts(signal: AbortSignal) {
     ) ?? [`listeners.${at}.port`];
     return values.get(portKey.replace('port', name));
   };
+  const usualAnonymous =
+    values.get('auth.allowAnonymous') ??
+    (values.has('authenticators.0.type') ? 'never' : 'loopback');
   const listeners = status.listeners.flatMap((url, at) => {
     const [, scheme, bound, port] = /^(mqtts?):\/\/(.*):(\d+)$/.exec(url) ?? [];
     if (scheme === undefined) return [];
@@ -48,10 +49,19 @@ async function loadFacts(signal: AbortSignal) {
       certificates.items.find(one => one.file === settingOf(port, at, 'cert')) ??
       certificates.items.at(0);
     const mountPoint = String(settingOf(port, at, 'mountPoint') ?? '');
-    return { url, bound, port, hasTls, mountPoint, certificate: hasTls ? certificate : undefined };
+    const anonymous = settingOf(port, at, 'allowAnonymous') ?? usualAnonymous;
+    return {
+      url,
+      bound,
+      port,
+      hasTls,
+      mountPoint,
+      anonymous,
+      certificate: hasTls ? certificate : undefined,
+    };
   });
   listeners.sort((a, b) => +isLoopback(a.bound) - +isLoopback(b.bound) || +b.hasTls - +a.hasTls);
-  return { listeners, hasUsers: status.hasUsers, pages, text };
+  return { listeners, hasUsers: status.hasUsers };
 }
 
 export function ConnectDevice() {
@@ -64,7 +74,11 @@ export function ConnectDevice() {
           <ManualLink to="start/connect-a-device.md" />
         </p>
       </header>
-      {error ? <Failed why={error} retry={reload} /> : data ? <Steps {...data} /> : <Loading />}
+      {error ? <Failed why={error} retry={reload} /> : data === undefined && <Loading />}
+      {data?.listeners.length === 0 && (
+        <Empty title="The programs need a listener of the type mqtt or mqtts" />
+      )}
+      {data && data.listeners.length > 0 && <Steps {...data} />}
     </>
   );
 }
@@ -73,46 +87,141 @@ function chosenListener({ listeners }: Facts) {
   const { query } = place.value;
   return (
     listeners.find(one => one.url === query.get('listener')) ??
-    listeners.find(one => query.has('tenant') && one.mountPoint !== '') ??
+    listeners.find(one => isOf(query.get('tenant') ?? '', one.mountPoint)) ??
+    listeners.find(one => one.mountPoint.includes('${')) ??
     listeners[0]
   );
 }
 
+/** Whether a listener's mount point, which may have variables, can be that of a tenant. */
+function isOf(tenant: string, mountPoint: string): boolean {
+  const filter = mountPoint.replace(placeholder, '+');
+  return tenant !== '' && filter !== '' && topicMatchesFilter(tenant, filter);
+}
+
 function Steps(facts: Facts) {
   const { query } = place.value;
-  const { listeners } = facts;
-  if (listeners.length === 0)
-    return <Empty title="The programs need a listener of the type mqtt or mqtts" />;
+  const form = useFormState();
   const listener = chosenListener(facts);
-  const { url, bound, hasTls, certificate } = listener;
+  const { bound, hasTls, certificate, anonymous } = listener;
   const hosts = deviceHosts(bound, location.hostname, certificate?.names);
   const host = query.get('host')?.trim() || hosts[0];
   const port = query.get('port')?.trim() || listener.port;
   const name = query.get('name')?.trim() || 'sensor-7';
-  const chosen = chosenAttributes(listener.mountPoint);
+  const user = useUser(facts.hasUsers ? name : '');
+  const attributes = user ? (user.attributes ?? {}) : chosenAttributes(listener.mountPoint);
+  const mountPoint = listener.mountPoint.replace(placeholder, (all, key) => attributes[key] ?? all);
+  const canStore = facts.hasUsers && mayGrant.value && !user && !/\{commonName\}/.test(mountPoint);
+  const isOpen = anonymous === 'always' || (anonymous === 'loopback' && isLoopback(host));
+  const needsLogin = canStore || Boolean(user) || !isOpen || listener.mountPoint.includes('${');
+  const password = needsLogin ? 'secret' : null;
+  const device = {
+    host,
+    port,
+    hasTls,
+    name,
+    password,
+    mountPoint,
+    authority: certificate?.authority,
+  };
+  const isAdding = canStore || !needsLogin;
+  const submit = (event: SubmitEvent): void => {
+    event.preventDefault();
+    if (isAdding) void form.run(() => add(device, listener.mountPoint, attributes));
+  };
   return (
     <div class="connect-device">
-      <div class="filters">
-        <Field label="Device name" name="name" usual="sensor-7" />
-        {variablesOf(listener.mountPoint).map(key => (
-          <Field
-            key={key}
-            label={sentence(key).slice(0, -1)}
-            name={`attr.${key}`}
-            usual={chosen[key] ?? ''}
-          />
-        ))}
-        <label class="field">
-          Listener
-          <select value={url} onChange={event => refine({ listener: event.currentTarget.value })}>
-            {listeners.map(one => (
-              <option key={one.url}>{one.url}</option>
-            ))}
-          </select>
-        </label>
-        <Field label="Broker address" name="host" usual={hosts[0]} />
-        <Field label="Port" name="port" usual={listener.port} />
-      </div>
+      <form class="connect-device" ref={form.element} onSubmit={submit}>
+        <FormContext value={form}>
+          <Fields {...facts} host={hosts[0]} isRequired={canStore} />
+          <Reach {...listener} host={host} hosts={hosts} />
+          {needsLogin && <Login {...device} hasUsers={facts.hasUsers} canStore={canStore} />}
+          {!needsLogin && <p>This listener needs no login, so the broker stores no user.</p>}
+          {!fitsPrograms(device) && (
+            <p class="caution">
+              For a program, the name and the address may have only letters, digits, dots, hyphens
+              and underscores, and the port only digits.
+            </p>
+          )}
+          <Wrong />
+          {isAdding && (
+            <div class="actions">
+              <button type="submit" class="primary" disabled={!fitsPrograms(device)}>
+                Add device
+              </button>
+            </div>
+          )}
+        </FormContext>
+      </form>
+      {!isAdding && <DeviceSetup {...device} />}
+    </div>
+  );
+}
+
+/** The user of this name; undefined if there is none, or while that is unknown. */
+function useUser(name: string) {
+  const search = useSettled(name);
+  const users = useResource(search, async signal =>
+    search === '' ? [] : (await api.users({ search, sort: 'name' }, signal)).items,
+  ).data;
+  return users?.find(one => one.name === name);
+}
+
+/**
+ * Stores the device's user unless it needs no login, and opens its page.
+ * @param pattern the listener's mount point, with its variables
+ */
+async function add(device: AddedDevice, pattern: string, attributes: Attributes): Promise<void> {
+  const { name, mountPoint } = device;
+  const password = device.password && newPassword();
+  if (password !== null) {
+    const rules = mountedRules(deviceRules, pattern);
+    const user = { name, password, isRandom: true, rules, attributes };
+    announce(`${name} is added`, await api.addUser(user));
+  }
+  addedDevice.value = { ...device, password };
+  goTo('/client', { id: name, tenant: mountPoint || null });
+}
+
+function Fields(facts: Facts & { readonly host: string; readonly isRequired: boolean }) {
+  const { url, port, mountPoint } = chosenListener(facts);
+  const chosen = chosenAttributes(mountPoint);
+  return (
+    <div class="filters">
+      <Field label="Device name" name="name" usual="sensor-7" />
+      {variablesOf(mountPoint).map(key => (
+        <Field
+          key={key}
+          label={sentence(key).slice(0, -1)}
+          name={`attr.${key}`}
+          usual={chosen[key] ?? ''}
+          isRequired={facts.isRequired && chosen[key] === undefined}
+          pattern="[^$\/+#][^\/+#]*"
+        />
+      ))}
+      <label class="field">
+        Listener
+        <select value={url} onChange={event => refine({ listener: event.currentTarget.value })}>
+          {facts.listeners.map(one => (
+            <option key={one.url}>{one.url}</option>
+          ))}
+        </select>
+      </label>
+      <Field label="Broker address" name="host" usual={facts.host} />
+      <Field label="Port" name="port" usual={port} />
+    </div>
+  );
+}
+
+type ReachProps = Facts['listeners'][number] & {
+  readonly host: string;
+  readonly hosts: readonly string[];
+};
+
+/** Warns if a device would not reach the listener at `host`. */
+function Reach({ bound, certificate, host, hosts }: ReachProps) {
+  return (
+    <>
       {isLoopback(bound) ? (
         <p class="caution">
           Only the broker’s own machine can reach this listener.{' '}
@@ -128,23 +237,7 @@ function Steps(facts: Facts) {
           The device accepts only an address that the certificate covers: {certificate.names}.
         </p>
       )}
-      <Login
-        name={name}
-        hasUsers={facts.hasUsers}
-        mountPoint={listener.mountPoint}
-        chosen={chosen}
-      />
-      {hasTls ? (
-        <Authority pem={certificate?.authority} />
-      ) : (
-        <p>This listener has no TLS, so the password travels unencrypted.</p>
-      )}
-      <section>
-        <h2>Attempts</h2>
-        <DeviceAttempts name={name} />
-      </section>
-      <Program {...facts} settings={{ host, port, hasTls, name }} />
-    </div>
+    </>
   );
 }
 
@@ -157,7 +250,7 @@ function variablesOf(mountPoint: string): string[] {
 }
 
 /** The values of a mount point's variables: those that were typed, or else those of the tenant whose page has led here. */
-function chosenAttributes(mountPoint: string): Readonly<Record<string, string>> {
+function chosenAttributes(mountPoint: string): Attributes {
   const { query } = place.value;
   const levels = query.get('tenant')?.split('/') ?? [];
   const pairs = mountPoint
@@ -168,48 +261,38 @@ function chosenAttributes(mountPoint: string): Readonly<Record<string, string>> 
   return Object.fromEntries(pairs.filter(([, value]) => value));
 }
 
-interface LoginProps {
-  /** The attributes that a new user gets. */
-  readonly chosen: Readonly<Record<string, string>>;
-  readonly name: string;
+interface LoginProps extends AddedDevice {
   readonly hasUsers: boolean;
-  /** The listener's mount point, with its placeholders; empty without one. */
-  readonly mountPoint: string;
+  /** The form adds the user. */
+  readonly canStore: boolean;
 }
 
 /** Says which user and which right the device needs. Rules see topics with their mount point. */
-function Login({ name, hasUsers, mountPoint, chosen }: LoginProps) {
-  const search = useSettled(hasUsers && mountPoint.includes('${') ? name : '');
-  const users = useResource(search, async signal =>
-    search === '' ? [] : (await api.users({ search, sort: 'name' }, signal)).items,
-  ).data;
-  const user = users?.find(one => one.name === name);
-  const attributes = user ? user.attributes : chosen;
-  const preset = Object.entries(chosen).map(([key, value]) => [`attr.${key}`, value]);
-  const prefix = mountPoint.replace(placeholder, (whole, key) => attributes?.[key] ?? whole);
+function Login({ name, hasUsers, canStore, mountPoint: prefix }: LoginProps) {
   const lacking = Array.from(prefix.matchAll(placeholder), ([, key]) => key);
+  const topics = <code>{`${prefix}devices/${name}/#`}</code>;
   return (
     <>
-      <p>
-        The device needs{' '}
-        {hasUsers ? (
-          <a href={linkTo('/user', { name, ...Object.fromEntries(preset) })}>the user {name}</a>
-        ) : (
-          'a login'
-        )}
-        , with the right to publish and subscribe to{' '}
-        <code>
-          {prefix}devices/{name}/#
-        </code>
-        . In the program, replace <code>secret</code> with its password.
-      </p>
+      {canStore ? (
+        <p>
+          The device gets the user {name}, a random password, and the right to publish and subscribe
+          to {topics}.
+        </p>
+      ) : (
+        <p>
+          The device needs{' '}
+          {hasUsers ? <a href={linkTo('/user', { name })}>the user {name}</a> : 'a login'}, with the
+          right to publish and subscribe to {topics}. In the program, replace <code>secret</code>{' '}
+          with its password.
+        </p>
+      )}
       {prefix !== '' && (
         <p>
           This listener puts its mount point <code>{prefix}</code> before the device’s topics. The
           program leaves it out; rules and the dashboard have it.
         </p>
       )}
-      {users && lacking.length > 0 && (
+      {!canStore && lacking.length > 0 && (
         <p class="caution">
           The listener refuses the device unless its login has a value for{' '}
           <code>{lacking.join(', ')}</code>. For a stored user, that is an attribute.
@@ -219,8 +302,13 @@ function Login({ name, hasUsers, mountPoint, chosen }: LoginProps) {
   );
 }
 
+interface FieldProps extends Readonly<Record<'label' | 'name' | 'usual', string>> {
+  readonly isRequired?: boolean;
+  readonly pattern?: string;
+}
+
 /** A field whose text is the parameter `name` of the page's address. Empty, it stands for `usual`. */
-function Field({ label, name, usual }: Readonly<Record<'label' | 'name' | 'usual', string>>) {
+function Field({ label, name, usual, isRequired, pattern }: FieldProps) {
   return (
     <label class="field">
       {label}
@@ -228,58 +316,13 @@ function Field({ label, name, usual }: Readonly<Record<'label' | 'name' | 'usual
         type="text"
         value={place.value.query.get(name) ?? ''}
         placeholder={usual}
+        required={isRequired}
+        pattern={pattern}
+        title={pattern && 'One level of a topic, without /, + and #'}
         autocapitalize="none"
         spellcheck={false}
         onInput={event => refine({ [name]: event.currentTarget.value })}
       />
     </label>
-  );
-}
-
-function Authority({ pem }: { readonly pem: string | undefined }) {
-  if (pem === undefined)
-    return (
-      <p>
-        Get the root certificate from whoever has issued the broker’s, and save it as{' '}
-        <code>ca.pem</code>.
-      </p>
-    );
-  return (
-    <p>
-      <button type="button" onClick={() => saveFile('ca.pem', pem)}>
-        Download ca.pem
-      </button>{' '}
-      Put it beside the program.
-    </p>
-  );
-}
-
-function Program({ pages, text, settings }: Facts & { readonly settings: DeviceSettings }) {
-  const programs = devicePrograms(text, settings);
-  const chosen = place.value.query.get('language');
-  const program = programs.find(({ language }) => language === chosen) ?? programs.at(0);
-  if (program === undefined)
-    return (
-      <p class="caution">
-        For a program, the name and the address may have only letters, digits, dots, hyphens and
-        underscores, and the port only digits.
-      </p>
-    );
-  return (
-    <section>
-      <h2>Program</h2>
-      <div class="actions">
-        <Choice
-          label="Language"
-          options={programs.map(({ language }) => [language, language] as const)}
-          value={program.language}
-          onChoice={language => refine({ language })}
-        />
-        <button type="button" onClick={() => void attempt('Copied', () => copyText(program.code))}>
-          Copy
-        </button>
-      </div>
-      <Markdown page={devicePage} pages={pages} text={program.section} />
-    </section>
   );
 }

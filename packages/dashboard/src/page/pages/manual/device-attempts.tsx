@@ -1,5 +1,6 @@
 /** Shows whether a device is connected, and why its attempts have failed. */
 import { useRef } from 'preact/hooks';
+import type { ClientRef } from '../../api/answers.ts';
 import { api } from '../../api/api.ts';
 import { counted } from '../../format/units.ts';
 import { useResource } from '../../live/resource.ts';
@@ -10,8 +11,17 @@ import { RefusalList } from '../clients/refusal-list.tsx';
 const refreshMs = 1_500;
 const rowsMax = 3;
 
-/** @param name the device's client identifier or user name */
-export function DeviceAttempts({ name }: { readonly name: string }) {
+interface Props {
+  /** The device's client identifier or user name. */
+  readonly name: string;
+  /** The mount point of its tenant; empty without one. */
+  readonly mountPoint: string;
+}
+
+export function DeviceAttempts({ name, mountPoint }: Props) {
+  // A login that has failed has no tenant yet, and a variable may stand for any tenant.
+  const mayBeInTenant = (one: Pick<ClientRef, 'mountPoint'>): boolean =>
+    (one.mountPoint ?? mountPoint) === mountPoint || mountPoint.includes('${');
   // The time of the last refusal before the page was opened. The browser's clock may be wrong.
   const earlierMs = useRef<number | undefined>(undefined);
   const load = async (signal: AbortSignal) => {
@@ -26,21 +36,23 @@ export function DeviceAttempts({ name }: { readonly name: string }) {
     // A failed handshake has no name, and people often open this page only after it.
     const mayBeOwn = (row: (typeof named.items)[number]): boolean =>
       !(row.clientId || row.username) || row.lastAtMs > earlierMs.current!;
-    const sessions = clients.items.filter(one => [one.clientId, userOf(one)].includes(name));
+    const sessions = clients.items
+      .filter(mayBeInTenant)
+      .filter(one => [one.clientId, userOf(one)].includes(name));
     return {
       session: sessions.find(one => one.isConnected) ?? sessions.at(0),
-      own: named.items.filter(isOwn),
-      others: connects.items.filter(row => !isOwn(row) && mayBeOwn(row)),
+      own: named.items.filter(mayBeInTenant).filter(isOwn),
+      others: connects.items.filter(mayBeInTenant).filter(row => !isOwn(row) && mayBeOwn(row)),
     };
   };
-  const { data, error, reload } = useResource(name, load, refreshMs);
+  const { data, error, reload } = useResource(`${name}\0${mountPoint}`, load, refreshMs);
   if (error) return <Failed why={error} retry={reload} />;
   if (data === undefined) return <Loading />;
   const { session, own, others } = data;
   return (
     <>
       <p role="status">
-        <a href={clientLink(session ?? { clientId: name })}>{name}</a>{' '}
+        <a href={clientLink(session ?? { clientId: name, mountPoint })}>{name}</a>{' '}
         {session?.connection
           ? `is connected from ${session.connection.remoteAddress}, with ${counted(session.subscriptions, 'subscription')}.`
           : 'is not connected. If its attempts do not appear here, check its address and the firewall.'}

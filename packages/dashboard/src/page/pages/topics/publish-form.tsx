@@ -3,6 +3,7 @@
 import type { PublishInit } from '@godwit/client';
 import { useSignal } from '@preact/signals';
 import { useEffect, useRef, useState } from 'preact/hooks';
+import { fromHex } from '../../format/payload.ts';
 import { publish } from '../../live/mqtt.ts';
 import { notify } from '../../parts/notices.tsx';
 import { SideForm, textOf } from '../../parts/side-form.tsx';
@@ -32,7 +33,7 @@ function initOf(fields: FormData, draft: Partial<Draft>): PublishInit {
     lines === linesOf(draft.userProperties) ? (draft.userProperties ?? []) : typed;
   return {
     correlationData,
-    payloadFormatIndicator,
+    payloadFormatIndicator: fields.has('isHex') ? undefined : payloadFormatIndicator,
     qos: Number(textOf(fields, 'qos')) as 0 | 1 | 2,
     retain: fields.has('retain'),
     ...(contentType !== '' && { contentType }),
@@ -91,14 +92,15 @@ function Properties({
   );
 }
 
-function usePublish(
+export function usePublish(
   draft: Partial<Draft> = {},
 ): readonly [send: (fields: FormData) => Promise<void>, isBusy: boolean] {
   const isBusy = useSignal(false);
   const send = async (fields: FormData): Promise<void> => {
     isBusy.value = true;
     try {
-      const [topic, payload] = [textOf(fields, 'topic'), textOf(fields, 'payload')];
+      const [topic, text] = [textOf(fields, 'topic'), textOf(fields, 'payload')];
+      const payload = fields.has('isHex') ? fromHex(text) : text;
       const isWanted = await publish(topic, payload, initOf(fields, draft));
       notify(isWanted ? 'Published' : 'Published; nobody subscribes to this topic');
     } catch (error) {
@@ -144,7 +146,7 @@ export function EditForm({ topic, draft }: { readonly topic: string; readonly dr
       }}
     >
       <input type="hidden" name="topic" value={topic} />
-      {draft.isBinary && <p class="caution">The value is binary, and this form sends only text.</p>}
+      {draft.isBinary && <p class="caution">The value is binary, so the form starts empty.</p>}
       {draft.payload.includes('\r') && (
         <p class="caution">This form sends each line break as LF, without CR.</p>
       )}
@@ -153,7 +155,13 @@ export function EditForm({ topic, draft }: { readonly topic: string; readonly dr
   );
 }
 
-function MessageFields({ draft, isBusy }: { readonly draft: Draft; readonly isBusy: boolean }) {
+export function MessageFields({
+  draft,
+  isBusy,
+}: {
+  readonly draft: Draft;
+  readonly isBusy: boolean;
+}) {
   const [qos, setQos] = useState(String(draft.qos));
   return (
     <>
@@ -167,6 +175,10 @@ function MessageFields({ draft, isBusy }: { readonly draft: Draft; readonly isBu
           required={draft.isBinary}
           spellcheck={false}
         />
+      </label>
+      <label class="inline">
+        <input type="checkbox" name="isHex" defaultChecked={draft.isBinary} /> Bytes in hex, as 01
+        ff
       </label>
       <Properties {...draft} />
       <div class="actions">

@@ -1,0 +1,166 @@
+/** A device's page and the ways to it, on a new broker without logins and on one with tenants. */
+import { deepEqual, doesNotMatch, equal, match, ok } from 'node:assert/strict';
+import { test } from 'node:test';
+import { run } from '@godwit/testkit/program';
+import { chromiumMissing, click, field, Visitor } from '../../support/dashboard/browser.ts';
+import { Site } from '../../support/site.ts';
+
+const skip = chromiumMissing;
+const desktop = { width: 1280, height: 900, colorScheme: 'light' } as const;
+
+async function visit(site: Site, toml: string) {
+  const server = await site.start(toml);
+  const browser = site.own(await Visitor.launch());
+  const visitor = site.own(await Visitor.come(browser, server.adminUrl!, desktop));
+  const { page } = visitor;
+  page.setDefaultTimeout(120_000);
+  const see = (text: string | RegExp) => page.getByText(text).first().waitFor();
+  const follow = (name: string) => page.getByRole('link', { name, exact: true }).first().click();
+  /** Runs the page's JavaScript program, with nothing changed but the place of its library. */
+  const runProgram = async () => {
+    await page.getByText('JavaScript', { exact: true }).click();
+    const code = await page.locator('pre', { hasText: 'import mqtt' }).innerText();
+    const source = code.replace("'mqtt'", `'${import.meta.resolve('mqtt')}'`);
+    return { code, device: site.spawn(process.execPath, [site.write('device.mjs', source)]) };
+  };
+  return { server, visitor, page, see, follow, runProgram };
+}
+
+test('a newcomer finds the first message, and connects a device without a login', {
+  skip,
+}, async () => {
+  await using site = new Site();
+  const { server, visitor, page, see, follow, runProgram } = await visit(site, '');
+  const { port } = new URL(server.urls[0]);
+  const long = `${'building/'.repeat(12)}fridge-7`;
+  await run('mosquitto_pub', ['-p', port, '-t', 'greetings', '-m', 'Hello']);
+  await run('mosquitto_pub', ['-p', port, '-t', 'deleted', '-m', 'old', '-r']);
+  await site.api('/api/v1/retained?filter=deleted', 'DELETE');
+  await visitor.goTo('/topics?name=greetings');
+  await page.getByRole('row', { name: /greetings.*Hello/ }).waitFor();
+  await page.getByRole('region', { name: 'Topic' }).getByText('Hello').waitFor();
+  equal(await page.getByText('deleted').count(), 0);
+
+  await run('mosquitto_pub', ['-p', port, '-t', long, '-m', '4', '-r']);
+  await visitor.goTo('/live?filter=%23');
+  const cell = page.getByTitle(long);
+  const [box, text] = [(await cell.boundingBox())!, (await cell.locator('bdi').boundingBox())!];
+  ok(text.width > box.width && text.x + text.width <= box.x + box.width + 1, 'the end is in sight');
+
+  equal((await site.items('/clients?admins=true')).length, 1);
+  await visitor.goTo('/clients');
+  await see('No client has a session');
+  await visitor.goTo('/');
+  await see('No device is connected');
+  await follow('Connect a device');
+  await click(page, 'Add device');
+  const { code } = await runProgram();
+  doesNotMatch(code, /username|password/);
+  await page.getByRole('row', { name: /devices\/sensor-7\/status online/ }).waitFor();
+  deepEqual(
+    visitor.faults().filter(text => !text.includes('404')),
+    [],
+  );
+});
+
+const tenants = `mountPoint = "tenants/\${tenant}/"
+[storage]
+dataDir = "@/data"
+[threads]
+homes = 2
+[[authenticators]]
+type = "store"
+`;
+
+test('a tenant’s device is added in one form, takes commands, and leaves its last words', {
+  skip,
+}, async () => {
+  await using site = new Site();
+  const { visitor, page, see, follow, runProgram } = await visit(site, tenants);
+  const password = 'p'.repeat(22);
+  await site.api('/api/v1/users', 'POST', {
+    name: 'south',
+    password,
+    attributes: { tenant: 'south' },
+  });
+  const namesake = await site.connect('fridge', { username: 'south', password });
+  await namesake.subscribeAsync('commands/#', { qos: 1 });
+  await namesake.publishAsync('dump', Buffer.alloc(200, 1), { qos: 1 });
+
+  await visitor.goTo('/clients');
+  await follow('Connect a device');
+  await field(page, 'Device name').fill('fridge');
+  await click(page, 'Add device');
+  await page.locator('input:invalid:focus').fill('north');
+  await click(page, 'Add device');
+  await see('fridge is not connected');
+  const { device } = await runProgram();
+  await page.getByRole('row', { name: /^\S+ devices\/fridge\/status online/ }).waitFor();
+  equal(await page.getByText('dump').count(), 0);
+  deepEqual(await visitor.barriers(), []);
+  await click(page, 'Done');
+  await page.getByText('Send a command').click();
+  await field(page, 'Payload').fill('defrost');
+  await click(page, 'Publish');
+  await device.says(/command: defrost/);
+  await device.stop();
+  await page.reload();
+  await see('Offline');
+  await page.getByRole('row', { name: /devices\/fridge\/status online/ }).waitFor();
+  equal(await page.getByText('Its password is').count(), 0);
+  const report = (tenant: string) =>
+    site.ctl('diagnose', 'fridge', '--mount-point', `tenants/${tenant}/`);
+  match(
+    await report('north'),
+    /Last messages:\n.*\n\S+ +tenants\/north\/devices\/fridge\/status +6 +online\n\n/,
+  );
+  match(await report('south'), /tenants\/south\/dump +200 +hex (01){128}…/);
+
+  await visitor.goTo('/client?id=fridge&tenant=tenants/south/');
+  await see(/01 01… \(200\sB\)/);
+  await page.getByText('Send a command').click();
+  await page.getByLabel('Bytes in hex').check();
+  const send = async (topic: string, payload: string) => {
+    await field(page, 'Topic').fill(topic);
+    await field(page, 'Payload').fill(payload);
+    await click(page, 'Publish');
+  };
+  const got = new Promise(resolve =>
+    namesake.once('message', (...all) => resolve(all.slice(0, 2))),
+  );
+  await send('other', '01');
+  await see('does not match commands/#');
+  await send('commands/relay', '1 ff');
+  await see('Expected two hex digits');
+  await send('commands/relay', '00 ff');
+  deepEqual(await got, ['commands/relay', Buffer.of(0, 255)]);
+
+  await follow('dump');
+  await see(/began with 01 01/);
+
+  await visitor.goTo('/user?name=till');
+  await click(page, 'Generate');
+  await page.getByText('Its own topics').click();
+  await page.getByText('Tenant and other attributes').click();
+  await page.getByLabel('Attributes, as name=value').fill('tenant=north');
+  await click(page, 'Add');
+  await see('till is added');
+  await site.ctl(
+    'add-user',
+    'pump',
+    '--generate',
+    '--preset',
+    'own-topics',
+    '--attr',
+    'tenant=north',
+  );
+  await site.ctl('change-user', 'south', '--preset', 'own-topics');
+  for (const name of ['till', 'pump', 'south'])
+    deepEqual(JSON.parse(await site.api(`/api/v1/users/${name}`)).rules[0].topics, [
+      `tenants/\${tenant}/%u/#`,
+    ]);
+  deepEqual(
+    visitor.faults().filter(text => !text.includes('404')),
+    [],
+  );
+});
