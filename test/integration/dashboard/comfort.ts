@@ -85,7 +85,8 @@ export function testComfort({ browser, signedIn, mqttUrl }: SharedPlant): void {
     const link = page.getByRole('link', { name: 'ask/pump', exact: true });
     await until(async () => {
       await device.publish('ask/pump', 'state', { ...properties, qos: 1, expiryMs: 600_000 });
-      return link.isVisible();
+      // A value that the page has only recalled from the broker has no properties.
+      return page.getByRole('cell', { name: 'state', exact: true }).isVisible();
     });
     await link.click();
     const answers = await device.subscribe('ask/pump');

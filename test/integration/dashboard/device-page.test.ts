@@ -39,6 +39,8 @@ test('a newcomer finds the first message, and connects a device without a login'
   await visitor.goTo('/topics?name=greetings');
   await page.getByRole('row', { name: /greetings.*Hello/ }).waitFor();
   await page.getByRole('region', { name: 'Topic' }).getByText('Hello').waitFor();
+  await click(page, 'Edit and publish');
+  await see('does not remember a message’s properties');
   equal(await page.getByText('deleted').count(), 0);
 
   await run('mosquitto_pub', ['-p', port, '-t', long, '-m', '4', '-r']);

@@ -10,7 +10,8 @@ export interface Value {
   readonly atMs: number;
   readonly payload: Uint8Array;
   readonly origin: Origin;
-  readonly properties: PublishInit;
+  /** Undefined for one of the broker's last messages, whose properties are unknown. */
+  readonly properties?: PublishInit;
 }
 
 export interface Beat {

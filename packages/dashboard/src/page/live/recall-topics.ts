@@ -17,7 +17,7 @@ export async function recallTopics(pulse: Pulse, search: string): Promise<void> 
       const payload = fromBase64(previewBase64);
       const origin = { publisher: clientId, qos, retain };
       const isCut = payload.length < payloadBytes;
-      pulse.recall(topic, { atMs, payload, origin, properties: {}, isCut });
+      pulse.recall(topic, { atMs, payload, origin, isCut });
     }
     seen.add(topic);
   }

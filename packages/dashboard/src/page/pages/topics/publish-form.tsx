@@ -50,6 +50,8 @@ export interface Draft extends Omit<PublishInit, 'qos' | 'retain'> {
   readonly retain: boolean;
   /** The value is not text, so the form starts empty and must not be sent like that. */
   readonly isBinary?: boolean;
+  /** The value may have had properties that the page does not know. */
+  readonly lacksProperties?: boolean;
 }
 
 function Properties({
@@ -147,6 +149,11 @@ export function EditForm({ topic, draft }: { readonly topic: string; readonly dr
     >
       <input type="hidden" name="topic" value={topic} />
       {draft.isBinary && <p class="caution">The value is binary, so the form starts empty.</p>}
+      {draft.lacksProperties && (
+        <p class="caution">
+          The broker does not remember a message’s properties, so the form has none.
+        </p>
+      )}
       {draft.payload.includes('\r') && (
         <p class="caution">This form sends each line break as LF, without CR.</p>
       )}

@@ -208,6 +208,7 @@ function draftOf(topic: string, last: Value | undefined): Draft {
     qos: last?.origin.qos || 1,
     retain,
     isBinary: text === undefined,
+    lacksProperties: last !== undefined && last.properties === undefined,
   };
 }
 
