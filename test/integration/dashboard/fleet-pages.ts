@@ -111,7 +111,8 @@ async function lists(): Promise<void> {
   await visitor.goTo('/connect?name=fridge-31');
   await see('tenants/birch/devices/fridge-31/#');
   await field(page, 'Device name').fill('new');
-  await see('unless its login has a value for tenant');
+  await see('The device gets the user new');
+  await field(page, 'Tenant').and(page.locator(':invalid')).waitFor();
 
   await visitor.goTo('/topics?name=tenants/acme/devices/fridge-25/readings');
   await page.locator('.tree [aria-current]').waitFor();
