@@ -3,13 +3,13 @@
 import type { ApiRoute } from '../http/route.ts';
 import { authenticatorRoutes } from './authenticator-routes.ts';
 import { clientRoutes } from './client-routes.ts';
+import { lastMessagesRoute } from './clients/last-messages-route.ts';
 import { clusterRoutes } from './cluster-routes.ts';
 import { deliveryRoutes } from './delivery-routes.ts';
 import { diagnosisRoutes } from './diagnosis-routes.ts';
 import { explainRoutes } from './explain-routes.ts';
 import { flowRoutes } from './flow-routes.ts';
 import { groupRoutes } from './group-routes.ts';
-import { lastMessagesRoute } from './last-messages-route.ts';
 import { loginRoutes } from './login-routes.ts';
 import { maintenanceRoutes } from './maintenance-routes.ts';
 import { messageRoutes } from './message-routes.ts';

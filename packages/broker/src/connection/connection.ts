@@ -19,7 +19,7 @@ import { subackCode } from '../hooks/answers.ts';
 import { hookClient } from '../hooks/hook-arguments.ts';
 import type { ClientInfo, ConnectRefusal } from '../hooks/hook-types.ts';
 import type { AccessHooks } from '../hooks/hooks.ts';
-import type { ClientMessages } from '../inspect/last-messages.ts';
+import type { ClientMessages } from '../last-messages/last-messages.ts';
 import type { RefusalCause } from '../refusals/causes.ts';
 import { causeOf } from '../refusals/causes.ts';
 import type { RefusalFacts } from '../refusals/refusal-facts.ts';

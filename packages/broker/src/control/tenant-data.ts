@@ -3,7 +3,7 @@
  * searches afresh, so it can be repeated after any failure.
  */
 
-import type { LastMessages } from '../inspect/last-messages.ts';
+import type { LastMessages } from '../last-messages/last-messages.ts';
 import type { Message } from '../message/message.ts';
 import { tenantRemoval } from '../message/tenant-removal.ts';
 import type { Presence, PresenceContext } from '../presence/presence.ts';

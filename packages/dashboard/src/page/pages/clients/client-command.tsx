@@ -5,10 +5,10 @@ import type { Session } from '../../api/answers.ts';
 import { api } from '../../api/api.ts';
 import { useResource } from '../../live/resource.ts';
 import { Listed } from '../../parts/listed.tsx';
+import { MessageFields, usePublish } from '../../parts/message-fields.tsx';
 import { notify } from '../../parts/notices.tsx';
 import { textOf } from '../../parts/side-form.tsx';
 import { TextField } from '../../parts/text-field.tsx';
-import { MessageFields, usePublish } from '../topics/publish-form.tsx';
 
 const filtersMax = 1000;
 /** A shared subscription may give a message to another client, and only the broker publishes to the others. */

@@ -12,11 +12,8 @@ import { SimpleTable } from '../../parts/simple-table.tsx';
 import { linkTo } from '../../router.ts';
 import { mayRead, mayWrite } from '../../session.ts';
 import { Fold } from '../fold.tsx';
-import { lazyModule } from '../on-demand.tsx';
 import { ClientCommand } from './client-command.tsx';
 import './client-messages.css';
-
-const NewDevice = lazyModule(() => import('../manual/manual.tsx'))('NewDevice');
 
 const refreshMs = 2_000;
 
@@ -32,7 +29,9 @@ export function ClientMessages({ client: { clientId, ...asked }, session }: Prop
   const added = addedDevice.value;
   return (
     <>
-      {added?.name === clientId && added.mountPoint === (mountPoint ?? '') && <NewDevice />}
+      {added?.clientId === clientId &&
+        added.mountPoint === (mountPoint ?? '') &&
+        added.instructions}
       <LastMessages clientId={clientId} mountPoint={mountPoint} />
       {mayWrite.value && session !== null && session.subscriptions > 0 && (
         <Fold key={`${clientId}\0${mountPoint}`} title="Send a command">

@@ -9,7 +9,7 @@ import { call } from '../../api/request.ts';
 import { deviceHosts, fitsPrograms, isLoopback } from '../../format/device-programs.ts';
 import { newPassword } from '../../format/new-password.ts';
 import { sentence } from '../../format/units.ts';
-import { type AddedDevice, addedDevice } from '../../live/added-device.ts';
+import { addedDevice } from '../../live/added-device.ts';
 import { useResource } from '../../live/resource.ts';
 import { useSettled } from '../../live/settled.ts';
 import { ManualLink } from '../../manual-link.tsx';
@@ -17,7 +17,7 @@ import { announce, FormContext, useFormState, Wrong } from '../../parts/form-sta
 import { Empty, Failed, Loading } from '../../parts/states.tsx';
 import { goTo, linkTo, place, refine } from '../../router.ts';
 import { mayGrant } from '../../session.ts';
-import { DeviceSetup } from './device-program.tsx';
+import { type Device, DeviceSetup, NewDevice } from './device-program.tsx';
 
 const deviceRules = [{ allow: ['publish', 'subscribe'], topics: ['devices/%u/#'] }];
 
@@ -171,7 +171,7 @@ function useUser(name: string) {
  * Stores the device's user unless it needs no login, and opens its page.
  * @param pattern the listener's mount point, with its variables
  */
-async function add(device: AddedDevice, pattern: string, attributes: Attributes): Promise<void> {
+async function add(device: Device, pattern: string, attributes: Attributes): Promise<void> {
   const { name, mountPoint } = device;
   const password = device.password && newPassword();
   if (password !== null) {
@@ -179,7 +179,8 @@ async function add(device: AddedDevice, pattern: string, attributes: Attributes)
     const user = { name, password, isRandom: true, rules, attributes };
     announce(`${name} is added`, await api.addUser(user));
   }
-  addedDevice.value = { ...device, password };
+  const instructions = <NewDevice {...device} password={password} />;
+  addedDevice.value = { clientId: name, mountPoint, instructions };
   goTo('/client', { id: name, tenant: mountPoint || null });
 }
 
@@ -261,7 +262,7 @@ function chosenAttributes(mountPoint: string): Attributes {
   return Object.fromEntries(pairs.filter(([, value]) => value));
 }
 
-interface LoginProps extends AddedDevice {
+interface LoginProps extends Device {
   readonly hasUsers: boolean;
   /** The form adds the user. */
   readonly canStore: boolean;

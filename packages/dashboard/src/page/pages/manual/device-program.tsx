@@ -1,6 +1,6 @@
 /** What a device needs to connect: its password, the root certificate and a program from the manual. */
-import { devicePage, devicePrograms } from '../../format/device-programs.ts';
-import { type AddedDevice, addedDevice } from '../../live/added-device.ts';
+import { type DeviceSettings, devicePage, devicePrograms } from '../../format/device-programs.ts';
+import { addedDevice } from '../../live/added-device.ts';
 import { useResource } from '../../live/resource.ts';
 import { Choice } from '../../parts/choice.tsx';
 import { copyText } from '../../parts/clipboard.ts';
@@ -12,10 +12,15 @@ import { DeviceAttempts } from './device-attempts.tsx';
 import { allPages, textOf } from './manual-texts.ts';
 import { Markdown } from './markdown.tsx';
 
+export interface Device extends DeviceSettings {
+  /** The mount point of its tenant; empty without one. */
+  readonly mountPoint: string;
+  /** The root certificate in PEM, if the broker has it. */
+  readonly authority: string | undefined;
+}
+
 /** The top of a new device's page. */
-export function NewDevice() {
-  const device = addedDevice.value;
-  if (device === null) return null;
+export function NewDevice(device: Device) {
   const { password } = device;
   const close = (): void => {
     addedDevice.value = null;
@@ -41,7 +46,7 @@ export function NewDevice() {
   );
 }
 
-export function DeviceSetup(device: AddedDevice) {
+export function DeviceSetup(device: Device) {
   return (
     <>
       {device.hasTls && <Authority pem={device.authority} />}
@@ -75,7 +80,7 @@ function Authority({ pem }: { readonly pem: string | undefined }) {
   );
 }
 
-function Program(settings: AddedDevice) {
+function Program(settings: Device) {
   const { data, error, reload } = useResource('programs', () =>
     Promise.all([allPages(), textOf(devicePage)]),
   );

@@ -10,9 +10,8 @@ import './manual.css';
 import { allPages, textOf } from './manual-texts.ts';
 import { Markdown } from './markdown.tsx';
 
-// These components show a part of the manual, so they come in the same download.
+// This page shows a part of the manual, so it comes in the same download.
 export { ConnectDevice } from './connect-device.tsx';
-export { NewDevice } from './device-program.tsx';
 
 let manualSearch: ManualSearch | undefined;
 

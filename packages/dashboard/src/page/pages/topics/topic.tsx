@@ -14,6 +14,7 @@ import { useChange, useResource } from '../../live/resource.ts';
 import { seenTopics } from '../../live/seen-topics.ts';
 import { type TailMessage, useTail } from '../../live/tail.ts';
 import { Icon } from '../../parts/icon.tsx';
+import type { Draft } from '../../parts/message-fields.tsx';
 import { Failed } from '../../parts/states.tsx';
 import { TopicValue } from '../../parts/topic-value.tsx';
 import { linkTo } from '../../router.ts';
@@ -23,7 +24,7 @@ import { onDemand } from '../on-demand.tsx';
 import { decoded } from './decoded.ts';
 import { deleteRetained, retainedEdits } from './delete-retained.tsx';
 import { MessageList, SaveMessages } from './message-list.tsx';
-import { type Draft, EditForm } from './publish-form.tsx';
+import { EditForm } from './publish-form.tsx';
 import { Receivers } from './receivers.tsx';
 import { Sender } from './sender.tsx';
 import { TopicNumbers } from './topic-numbers.tsx';
@@ -126,7 +127,9 @@ function Details({ name }: { readonly name: string }) {
 
 /** Stands for a value that the page does not have, or has only the start of. */
 function NoValue({ name }: { readonly name: string }) {
-  const [value] = seenTopics.value.pulse.of(name)?.values ?? [];
+  const { pulse } = seenTopics.value;
+  pulse.version.value;
+  const [value] = pulse.of(name)?.values ?? [];
   if (!value?.isCut || value.origin.retain)
     return <>No message has come while this page was open.</>;
   return (

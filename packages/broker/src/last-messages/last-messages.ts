@@ -7,7 +7,6 @@ import type { QoS } from '@godwit/protocol';
 import type { DatelessClock } from '@godwit/runtime';
 import type { Route } from '../routing/route.ts';
 import { clientKey, isOfTenant, type NamedClient, tenantOf } from '../shares/qualified-name.ts';
-import { TopItems } from './top-items.ts';
 
 /** The topics that are kept for each client. */
 export const lastTopicsMax = 8;
@@ -140,20 +139,21 @@ export class LastMessages {
 
   /** The matching messages, the newest first. */
   async list({ clientId, mountPoint, isWanted, limit }: LastMessageQuery): Promise<LastMessage[]> {
-    const top = new TopItems<Found>(one => one.number, true, limit);
-    let seen = 0;
-    for (const entry of this.#candidates(clientId, mountPoint)) {
-      seen += 1;
-      if (seen % listedAtOnce === 0) await new Promise<void>(next => this.#clock.defer(next));
+    let found: Found[] = [];
+    const newest = (): Found[] => found.sort((a, b) => b.number - a.number).slice(0, limit);
+    for (const [at, entry] of this.#candidates(clientId, mountPoint).entries()) {
+      if ((at + 1) % listedAtOnce === 0) {
+        found = newest();
+        await new Promise<void>(next => this.#clock.defer(next));
+      }
       const { client, slots } = entry;
       if ((clientId ?? client.clientId) !== client.clientId) continue;
       if (!isOfTenant(client, mountPoint)) continue;
       for (const slot of slots)
-        if (isWanted(slot.topic)) top.add({ entry, slot, number: slot.number });
+        if (isWanted(slot.topic)) found.push({ entry, slot, number: slot.number });
     }
     // A slot may have been reused or evicted while the walk paused.
-    return top
-      .items()
+    return newest()
       .filter(({ entry, slot }) => entry.slots.includes(slot) && isWanted(slot.topic))
       .map(({ entry, slot }) => messageOf(entry, slot));
   }

@@ -1,10 +1,10 @@
 /** The route that lists what clients have last sent. */
 import { z } from 'zod';
-import { route } from '../http/route.ts';
-import { topicSearch } from '../wording/search.ts';
-import { mountPoint, tenantQuery } from './fields/tenant-field.ts';
-import { home } from './home-field.ts';
-import { pageQuery } from './paging.ts';
+import { route } from '../../http/route.ts';
+import { topicSearch } from '../../wording/search.ts';
+import { mountPoint, tenantQuery } from '../fields/tenant-field.ts';
+import { home } from '../home-field.ts';
+import { pageQuery } from '../paging.ts';
 
 const text = z.string().max(65_535);
 

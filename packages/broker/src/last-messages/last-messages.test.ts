@@ -3,8 +3,12 @@ import { deepEqual, equal, ok } from 'node:assert/strict';
 import { test } from 'node:test';
 import { encodePacket, PacketType, type PublishPacket } from '@godwit/protocol';
 import type { RawClient } from '@godwit/testkit';
+import { heldInMemory } from '@godwit/testkit/held-in-memory';
 import fc from 'fast-check';
+import { Route } from '../routing/route.ts';
 import { publishOf, subscribe, testBroker } from '../testing/test-broker.ts';
+import { SteadyClock } from '../time/steady-clock.ts';
+import { BurstSampler } from './burst-sampler.ts';
 
 function keeping(options = {}, bytesMax = 1_000_000) {
   const world = testBroker(options);
@@ -135,9 +139,22 @@ test('the cache counts in the memory budget, shrinks with it, and is emptied whe
   const entries = [...world.broker.lastMessages.values()];
   const bytes = entries.reduce((sum, one) => sum + one.bytes, 0);
   ok(bytes > 2_000_000 && bytes <= 2 * 1024 ** 2, `${bytes}`);
+  const [newest] = await Promise.all([world.list({ limit: 9 }), world.settle()]);
+  deepEqual([newest.length, newest[0].clientId, newest[8].clientId], [9, 'box-999', 'box-998']);
   const { cacheBytes } = world.broker.memory;
   world.broker.keepLastMessages(0);
   equal(cacheBytes - world.broker.memory.cacheBytes, bytes);
   await world.say('late', 't');
   deepEqual(await world.list(), []);
+});
+
+test('the sampler lets go of a chunk once it has copied from it', async () => {
+  const { broker, clock } = keeping();
+  const sampler = new BurstSampler(broker.lastMessages, new SteadyClock(clock));
+  const chunk = new WeakRef(new Uint8Array(1000));
+  const from = { client: { clientId: 'box' }, lastMessages: null };
+  sampler.note(from, new Route('a', 0), { bytes: chunk.deref()!, qos: 0 }, 1000, 990, false);
+  sampler.flush();
+  equal(await heldInMemory([chunk]), 0);
+  sampler.flush();
 });
