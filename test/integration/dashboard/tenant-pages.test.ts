@@ -119,8 +119,9 @@ suite('tenants in the dashboard', { skip: chromiumMissing }, () => {
     await see('tenants/quiet/devices/sensor-7/#');
     await field(page, 'Tenant').fill('east');
     await see('tenants/east/devices/sensor-7/#');
-    await page.getByRole('link', { name: 'the user sensor-7' }).click();
-    equal(await page.getByLabel('Attributes, as name=value').inputValue(), 'tenant=east');
+    await click(page, 'Add device');
+    await see('Its password is');
+    deepEqual(JSON.parse(await site.api('/api/v1/users/sensor-7')).attributes, { tenant: 'east' });
   });
 
   test('a muted problem leaves the open ones', async () => {

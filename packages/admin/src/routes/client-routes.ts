@@ -118,6 +118,9 @@ const listQuery = z.strictObject({
     ),
   connected: flag.describe('Only the connected, or only the offline clients.'),
   slow: flag.describe('Only, or without, slow consumers.'),
+  admins: flag.describe(
+    'Only, or without, the dashboards and other clients of the admin listener.',
+  ),
   sort: z
     .enum(sessionOrders)
     .optional()
@@ -204,6 +207,7 @@ export const clientRoutes = [
         attributes: attr,
         isConnected: query.connected,
         isSlow: query.slow,
+        isAdmin: query.admins,
       };
       if (query.cursor !== undefined) {
         if (sort !== undefined) throw new Problem(400, 'a sorted list has no cursor; use offset');

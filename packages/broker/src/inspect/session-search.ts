@@ -6,6 +6,7 @@
 import { connectionOf } from '../connection/connection.ts';
 import type { Session } from '../session/session.ts';
 import { isOfTenant } from '../shares/qualified-name.ts';
+import { adminClientPrefix } from '../shares/share-map.ts';
 import type { InspectContext } from './inspect-context.ts';
 import { type SessionInfo, sessionInfo } from './session-info.ts';
 import { TopItems } from './top-items.ts';
@@ -41,6 +42,8 @@ export interface SessionFilter {
   readonly attributes?: Readonly<Record<string, string>> | undefined;
   /** The client's outbox is full. */
   readonly isSlow?: boolean | undefined;
+  /** The client has connected through the admin listener, as a dashboard does. */
+  readonly isAdmin?: boolean | undefined;
 }
 
 export interface SessionQuery extends SessionFilter {
@@ -154,6 +157,7 @@ function wanted(filter: SessionFilter): (session: Session) => boolean {
     const { clientId } = session;
     const connection = connectionOf(session);
     if (!clientId.startsWith(clientIdPrefix) || !clientId.includes(search)) return false;
+    if (filter.isAdmin === !clientId.startsWith(adminClientPrefix)) return false;
     if (!isOfTenant(session, filter.mountPoint)) return false;
     if (isConnected !== undefined && isConnected !== (connection !== null)) return false;
     if (find !== '' && !mentions(session, find)) return false;

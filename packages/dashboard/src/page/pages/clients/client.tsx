@@ -18,6 +18,7 @@ import { Fold } from '../fold.tsx';
 import { tenantQuery } from '../tenant-choice.tsx';
 import { ClientAttributes } from './client-attributes.tsx';
 import { ClientDepartures } from './client-departure.tsx';
+import { ClientMessages } from './client-messages.tsx';
 import { chosenTenant, clientKey, exactTenant, TenantLink, userOf } from './client-name.tsx';
 import { ClientTrace } from './client-trace.tsx';
 import { protocolNames } from './protocol-names.ts';
@@ -46,6 +47,7 @@ export function ClientPage() {
       </header>
       {data !== undefined && <State client={data} />}
       {data?.isConnected && <ClientCounts {...named} />}
+      <ClientMessages client={named} session={data} />
       {id !== '' && (
         <>
           <RefusalsOf title="Refusals and disconnects" about={named} />

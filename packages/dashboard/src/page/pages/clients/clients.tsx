@@ -97,6 +97,8 @@ export function Clients() {
   const asked: ClientQuery = {
     ...(attribute === undefined ? { find: search || undefined } : { attr: { [attribute]: value } }),
     mountPoint: chosenTenant(),
+    // Only a search finds the dashboards' own connections.
+    admins: search === '' ? false : undefined,
     connected: connected === '' ? undefined : connected === 'true',
     sort: sort as ClientQuery['sort'],
     descending: isDescending,
@@ -178,7 +180,8 @@ function NoClients({ isFiltered, id }: NoClientsProps) {
   }
   return (
     <Empty title="No client has a session">
-      Try <code>mosquitto_pub -t greetings -m Hello</code> on the machine of the broker.
+      Try <code>mosquitto_pub -t greetings -m Hello</code> on the machine of the broker. It leaves
+      at once, and its message appears under <a href={linkTo('/topics')}>Topics</a>.
     </Empty>
   );
 }
