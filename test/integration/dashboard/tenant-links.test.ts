@@ -36,6 +36,8 @@ suite('actions in a tenant', { skip: chromiumMissing }, () => {
   });
 
   for (const [what, path] of [
+    ["a topic's sender", `/topics?name=${north}state`],
+    ["a topic's receiver", `/topics?name=${north}commands`],
     ['a member of a group', `/group?filter=$share/all/${north}jobs`],
     ['a subscription', '/subscriptions'],
     ["a tenant's client", `/tenant?name=${north}`],

@@ -96,7 +96,12 @@ export class TenantControl {
         tenant.missing.count(connections, nowMs),
       ];
       if (isSlowed || missing > 0 || wanted.has(mountPoint))
-        states.push({ mountPoint, isSlowed, missing, connections });
+        states.push({
+          mountPoint,
+          isSlowed,
+          missing,
+          connections: connections - tenant.missing.pages,
+        });
     }
     return states;
   }

@@ -108,7 +108,7 @@ test('web pages are no devices, whether they are open or vanish', async () => {
   const pages = await steady(world, named('page-', 20));
   await world.clock.advance(600_000);
   const expected = [{ mountPoint: 't/a/', isSlowed: false, missing: 4, connections: 0 }];
-  equal(missing(world), 4);
+  deepEqual(world.first.tenants.states(), expected);
   await endAll(world, pages, 'break their connections');
   deepEqual(world.first.tenants.states(), expected);
 });

@@ -6,6 +6,7 @@ import { useResource } from '../../live/resource.ts';
 import { type SimpleColumn, SimpleTable } from '../../parts/simple-table.tsx';
 import { Failed, Loading } from '../../parts/states.tsx';
 import { linkTo } from '../../router.ts';
+import { InTenant } from '../tenant-choice.tsx';
 
 const columns: readonly SimpleColumn<UserRight>[] = [
   {
@@ -47,15 +48,17 @@ const columns: readonly SimpleColumn<UserRight>[] = [
 export function UserRights({ user: { name, disabled } }: { readonly user: User }) {
   const { data, error, reload } = useResource(name, signal => api.rights(name, signal), 10_000);
   const bans = useResource(name, signal => api.bans({ search: name, limit: 1000 }, signal), 10_000);
-  const isBanned = bans.data?.items.some(ban => ban.kind === 'username' && ban.value === name);
+  const ban = bans.data?.items.find(one => one.kind === 'username' && one.value === name);
   const logins = data?.logins ?? [];
   return (
     <section class="rights" aria-label="Rights">
       <h2>What it may do</h2>
       {disabled && <p class="verdict refused">This user is disabled, so it cannot connect.</p>}
-      {isBanned && (
+      {ban && (
         <p class="verdict refused">
-          This user is banned, so it cannot connect. <a href={linkTo('/bans')}>Open the bans</a>
+          This user is banned
+          <InTenant mountPoint={ban.mountPoint} />, so it cannot connect.{' '}
+          <a href={linkTo('/bans')}>Open the bans</a>
         </p>
       )}
       {error === undefined ? !data && <Loading /> : <Failed why={error} retry={reload} />}

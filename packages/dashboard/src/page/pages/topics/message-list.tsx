@@ -85,7 +85,7 @@ function MessageRow({ atMs, message }: TailMessage) {
           <>
             <PayloadView topic={topic} payload={shown} original={payload} />
             <p class="quiet small">
-              From <Sender id={origin.publisher} />
+              From <Sender id={origin.publisher} topic={topic} />
               {[
                 message.contentType,
                 message.responseTopic && `answer to ${message.responseTopic}`,

@@ -38,7 +38,7 @@ export function Receivers({ topic }: { readonly topic: string }) {
         {items => (
           <ul class="receivers">
             {items.map(one => (
-              <Receiver key={`${one.kind} ${one.name} ${one.filter}`} {...one} />
+              <Receiver key={`${one.kind} ${one.name} ${one.mountPoint} ${one.filter}`} {...one} />
             ))}
           </ul>
         )}
@@ -60,11 +60,15 @@ export function Receivers({ topic }: { readonly topic: string }) {
   );
 }
 
-function Receiver({ kind, name, username, filter, qos, state }: ReceiverInfo) {
+function Receiver({ kind, name, mountPoint, username, filter, qos, state }: ReceiverInfo) {
   return (
     <li>
       <div>
-        <a href={linkTo(`/${kind}`, kind === 'client' ? { id: name } : { name })}>{name}</a>
+        <a
+          href={linkTo(`/${kind}`, kind === 'client' ? { id: name, tenant: mountPoint } : { name })}
+        >
+          {name}
+        </a>
         {username && username !== name && ` (user ${username})`}
         <p class="quiet small">
           <code>{filter}</code>

@@ -28,10 +28,10 @@ async function lookUp({ clientId, mountPoint: tenant }: ClientRef, signal: Abort
 }
 
 /** A link to the client, with its user, because many programs have a random identifier. */
-export function Sender({ id, topic }: { readonly id: string; readonly topic?: string }) {
+export function Sender({ id, topic }: { readonly id: string; readonly topic: string }) {
   // A message names no tenant, but a tenant's client can publish only below its mount point.
   const mountPoint =
-    topic && mountPoints.value.length > 0 ? tenantOfTopic(topic, mountPoints.value) : undefined;
+    mountPoints.value.length > 0 ? tenantOfTopic(topic, mountPoints.value) : undefined;
   const client = { clientId: id, mountPoint };
   const key = clientKey(client);
   // The senders of a busy topic may take turns faster than they can be looked up.

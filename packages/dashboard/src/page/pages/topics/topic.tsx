@@ -91,6 +91,7 @@ function Details({ name }: { readonly name: string }) {
         </p>
       )}
       <Origins
+        topic={name}
         last={last}
         retained={isDeleted ? null : retained}
         isStale={!isCurrent && messages.length === 0}
@@ -216,6 +217,7 @@ function draftOf(topic: string, last: Value | undefined): Draft {
 }
 
 interface OriginProps {
+  readonly topic: string;
   readonly last: Value | undefined;
   readonly retained: (RetainedSummary & { readonly payloadBase64?: string }) | null | undefined;
   /** The page has not been listening all the time since `last` came. */
@@ -223,7 +225,7 @@ interface OriginProps {
 }
 
 /** Says who sent the last value and the retained one, which may differ. */
-function Origins({ last, retained, isStale }: OriginProps) {
+function Origins({ topic, last, retained, isStale }: OriginProps) {
   seenTopics.value.pulse.version.value;
   const age = (atMs: number) => (
     <time title={fullTime(atMs)}>{ago((systemClock.wallMs() - atMs) / 1000)}</time>
@@ -236,7 +238,7 @@ function Origins({ last, retained, isStale }: OriginProps) {
         <>
           <dt>{isStale || passing.origin.retain ? 'Last seen' : 'Sent'}</dt>
           <dd>
-            {age(passing.atMs)} by <Sender id={passing.origin.publisher} />, QoS&nbsp;
+            {age(passing.atMs)} by <Sender id={passing.origin.publisher} topic={topic} />, QoS&nbsp;
             {passing.origin.qos}
             {isStale && '. Newer messages may have passed while this page was not listening.'}
           </dd>
@@ -246,7 +248,7 @@ function Origins({ last, retained, isStale }: OriginProps) {
       {retained ? (
         <dd>
           {retained.setAtSeconds === 0 ? 'at an unknown time' : age(retained.setAtSeconds * 1000)}{' '}
-          by <Sender id={retained.publisher} />, QoS&nbsp;{retained.qos}
+          by <Sender id={retained.publisher} topic={topic} />, QoS&nbsp;{retained.qos}
           {retained.expiresAtMs > 0 && `, until ${fullTime(retained.expiresAtMs)}`}
           {passing && retained.payloadBase64 && (
             <p>
