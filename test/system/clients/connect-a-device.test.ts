@@ -122,6 +122,12 @@ async function tryProgram(fixture: Fixture, language: string, hasTls: boolean): 
   await device.says(/cannot connect: (?!None)\S/);
   const interrupt = await openLine(fixture, port, hasTls ? urls.tls : urls.plain);
   await becomes('online');
+  if (language === 'Python') {
+    const shown = (text: string) => new RegExp(manualBlock('start/connect-a-device.md', text));
+    await device.says(shown('connect: '));
+    await type(sendCommand, name);
+    await device.says(shown('command: '));
+  }
   interrupt();
   await becomes('offline');
   await becomes('online');
