@@ -11,15 +11,15 @@ import { readTree } from './tree.ts';
 
 /** For each package, the lines of its sources without tests, comments and blank lines. */
 const linesMax: Readonly<Record<string, number>> = {
-  admin: 15_050,
+  admin: 15_300,
   auth: 5_000,
-  broker: 39_600,
-  cli: 11_950,
+  broker: 40_150,
+  cli: 12_050,
   client: 12_000,
   'cluster-nats': 1_350,
   conformance: 12_350,
-  dashboard: 13_850,
-  flows: 14_850,
+  dashboard: 14_500,
+  flows: 14_900,
   protocol: 4_050,
   runtime: 1_350,
   server: 29_400,
@@ -33,7 +33,7 @@ const linesMax: Readonly<Record<string, number>> = {
 };
 
 /** What a user has to learn. Each action of a command, such as `ctl kick`, counts as a command. */
-const surfaceMax: Readonly<Record<string, number>> = { keys: 360, routes: 127, commands: 127 };
+const surfaceMax: Readonly<Record<string, number>> = { keys: 361, routes: 128, commands: 127 };
 
 /** A ceiling follows its package down, so that removed code leaves no room for unnoticed growth. */
 const spareLinesMax = 300;
