@@ -125,20 +125,7 @@ export class World {
     this.#straight = new MemoryNetwork(clock.defer);
     const length = 7 + Math.floor(homes / 3);
     this.clients = Array.from({ length }, (_, i) => this.stranger(`c${i}`));
-    if (homes > 1) {
-      const names = Array.from({ length: homes }, (_, i) => `${i}`);
-      // With alarms, homes exchange figures of the real process, whose lengths differ between runs.
-      const splits = !switches.has('alarms');
-      this.backbone = new Backbone(
-        names,
-        clock,
-        new SeededRandom(random.uint32()),
-        trace,
-        splits,
-        lags,
-      );
-      this.backbone.onChange = () => this.#followMap();
-    }
+    if (homes > 1) this.backbone = this.#newBackbone(homes);
     if (switches.has('takeovers')) {
       const own = new SeededRandom(random.uint32());
       this.logServers = new LogServers(clock, own, fault.takeoverWithout);
@@ -166,6 +153,17 @@ export class World {
   /** Whether every home runs on {@link config}. */
   get isConfigInForce(): boolean {
     return this.machines.every(({ life }) => life?.inForce === this.config);
+  }
+
+  #newBackbone(homes: number): Backbone {
+    const { clock, trace, switches } = this;
+    const names = Array.from({ length: homes }, (_, i) => `${i}`);
+    const random = new SeededRandom(this.random.uint32());
+    // With alarms, homes exchange figures of the real process, whose lengths differ between runs.
+    const splits = !switches.has('alarms');
+    const backbone = new Backbone(names, clock, random, trace, splits, switches.has('lags'));
+    backbone.onChange = () => this.#followMap();
+    return backbone;
   }
 
   /** Whether what a home announces reaches all others. */
