@@ -24,8 +24,8 @@ for (const [qos, after, steps, next, nextAfterResend] of [
   [1, "the subscriber's PUBACK", ['sync', 'sync', puback], ['PUBLISH 1 DUP']],
   [1, 'the mark has the PUBACK', ['sync', puback, 'sync'], []],
   [2, 'the publisher has sent PUBLISH', [], [], ['PUBLISH 1']],
-  [2, 'the entry is durable', ['sync'], ['PUBLISH 1 DUP'], []],
-  [2, "the subscriber's PUBREC", ['sync', pubrec], ['PUBLISH 1 DUP']],
+  [2, 'the entry is durable', ['sync'], ['PUBLISH 1'], []],
+  [2, "the subscriber's PUBREC", ['sync', 'sync', pubrec], ['PUBLISH 1 DUP']],
   [2, 'PUBREL to the subscriber', ['sync', pubrec, 'sync'], ['PUBREL 1']],
   [2, "the subscriber's PUBCOMP", ['sync', pubrec, 'sync', pubcomp], ['PUBREL 1']],
   [2, 'the mark has the PUBCOMP', ['sync', pubrec, 'sync', pubcomp, 'sync'], []],
@@ -41,8 +41,6 @@ for (const [qos, after, steps, next, nextAfterResend] of [
       else subscriber.send({ type: step, packetId: 1, reasonCode: 0 });
     }
     const second = await first.crash();
-    // A real engine reports this after a crash.
-    Object.assign(second.engine.accepts, { uncertainUpTo: steps.length > 0 ? 1 : 0 });
     const back = await second.lasting();
     deepEqual(await got(back), next);
     if (nextAfterResend === undefined) return;
