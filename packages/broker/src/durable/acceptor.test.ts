@@ -136,3 +136,20 @@ test('with autosave, a repeated QoS 2 PUBLISH is not answered before the first i
   engine.sync();
   await publisher.expect(PacketType.pubrec);
 });
+
+for (const qos of [1, 2] as const) {
+  test(`with autosave, a message of QoS ${qos} for a reader ${qos === 2 ? 'is synced at once' : 'may stay in memory'}`, async t => {
+    const engine = new HandEngine(true);
+    Object.assign(engine.accepts, { autosaves: true });
+    const { broker, connected, settle } = testBroker({
+      engine,
+      readers: { all: { filters: ['a'] } },
+    });
+    await broker.start();
+    const offer = t.mock.method(engine.accepts, 'offer');
+    (await connected()).send(publishOf('a', 'one', { qos }));
+    await settle();
+    const [canWait] = offer.mock.calls[0].arguments.slice(4);
+    assert.equal(canWait, qos === 1);
+  });
+}

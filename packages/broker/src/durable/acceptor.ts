@@ -162,6 +162,8 @@ export class Acceptor {
     if (message.qos !== 0 || durable.reader?.canWait !== true) this.#isAwaited = true;
     // A crash would give out the packet identifier or the number again, and the receiver would drop that message.
     if (qos === 2 || durable.isHome || durable.isGroup) this.#mustBeDurable = true;
+    // A reader's target always has QoS 1, but a bridge passes the message on with its own QoS.
+    if (message.qos === 2 && durable.reader !== null) this.#mustBeDurable = true;
     // A session may get the message twice: by a shared subscription and by one of its own.
     const number = durable.queue.nextNumber;
     durable.queue.nextNumber += 1;
