@@ -128,3 +128,11 @@ for (const [days, downtimeDaysMax, counts] of [
     assert.equal(broker.bans.length === 0, counts);
   });
 }
+
+test('a jump of the calendar is synced once', async t => {
+  const { clock, engine } = await durableWorld({}, true);
+  const settle = t.mock.method(engine.accepts, 'settle');
+  clock.setWallMs(clock.wallMs() + yearMs);
+  await clock.advance(120_000);
+  assert.equal(settle.mock.callCount(), 1);
+});

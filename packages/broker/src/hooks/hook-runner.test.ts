@@ -293,3 +293,11 @@ test('close cancels the timers of pending hooks, and ends a pending reauthorize'
   await done;
   assert.deepEqual([clock.timerCount, broker.metrics.hookTimeouts], [0, 0]);
 });
+
+test('a protocol error that is the hit of a limit counts for that limit', async () => {
+  const { broker, connected } = testBroker({ limits: { topicAliasMaximum: 1 } });
+  const client = await connected();
+  client.send(publishOf('a', 'x', { properties: { topicAlias: 2 } }));
+  await client.expect({ type: disconnect, reasonCode: 0x94 });
+  assert.deepEqual([broker.metrics.protocolErrors, broker.metrics.publishesRefusedAlias], [1, 1]);
+});

@@ -293,3 +293,21 @@ test('a frozen worker uses up no last attempt while another worker is healthy', 
   await shop.work(30);
   assert.equal(shop.info.counts.done, 12);
 });
+
+test('the jobs that were sent ahead pause for a second after their worker has left in order', async () => {
+  const { world } = await Workshop.start({});
+  const leaving = await world.connected();
+  await asked(leaving, '$queue/jobs');
+  for (const text of numbers(3)) world.broker.publish('jobs/a', text, { qos: 1 });
+  await world.settle();
+  assert.equal((await fedAt(leaving)).length, 3);
+  leaving.send({ type: PacketType.disconnect, reasonCode: 0 });
+  const other = await world.connected();
+  await asked(other, '$queue/jobs');
+  const isAheadAt = async (): Promise<boolean> =>
+    (await fedAt(other)).some(({ text }) => text !== '0');
+  await world.clock.advance(900);
+  assert.equal(await isAheadAt(), false);
+  await world.clock.advance(200);
+  assert.equal(await isAheadAt(), true);
+});
