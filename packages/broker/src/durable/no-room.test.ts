@@ -2,6 +2,7 @@
 import { deepEqual } from 'node:assert/strict';
 import { test } from 'node:test';
 import { PacketType } from '@godwit/protocol';
+import { EngineError } from '@godwit/storage';
 import { durableWorld } from '../testing/durable-world.ts';
 import { textsAt } from '../testing/mesh-clients.ts';
 import { arrivedAt, publishOf, subscribe } from '../testing/test-broker.ts';
@@ -33,3 +34,17 @@ for (const full of ['disk', 'queue']) {
     deepEqual(await textsAt(back), ['1', '2']);
   });
 }
+
+test('a retained message that the table had refused is saved although the log stays full', async t => {
+  const { broker, clock, engine, settle } = await durableWorld({}, true);
+  const put = t.mock.method(engine.retained, 'put', async () => {
+    throw new EngineError('full', 'by hand');
+  });
+  broker.publish('a', 'x', { qos: 1, retain: true });
+  await settle();
+  await clock.advance(20_000);
+  deepEqual([engine.accepts.held.size, engine.retained.values.size], [1, 0]);
+  put.mock.restore();
+  await clock.advance(7000);
+  deepEqual([engine.accepts.held.size, engine.retained.values.size], [0, 1]);
+});

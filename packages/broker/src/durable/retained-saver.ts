@@ -9,6 +9,10 @@ import { EntryWriter } from '../format/entry-writer.ts';
 import type { Message } from '../message/message.ts';
 import { releaseSoon } from '../message/release-soon.ts';
 import type { Retained } from '../retained/retained.ts';
+import { Deadline, type TimerWheel } from '../time/timer-wheel.ts';
+
+/** The time between two tries of the writes that found no room. */
+const retryMs = 5000;
 
 interface HeldEntry {
   readonly at: number;
@@ -16,10 +20,11 @@ interface HeldEntry {
   isReplaced: boolean;
 }
 
-export class RetainedSaver {
+export class RetainedSaver extends Deadline {
   readonly #log: AcceptLog;
   readonly #table: Table;
   readonly #retained: Retained;
+  readonly #wheel: TimerWheel;
   readonly #writer: EntryWriter;
   /** All retained messages up to this position of the log are in the table. */
   #savedUpTo: number;
@@ -28,7 +33,9 @@ export class RetainedSaver {
   /** The entry of each topic that was not durable when it came, until the table has its message. */
   readonly #buffered = new Map<string, HeldEntry>();
 
-  constructor(log: AcceptLog, table: Table, retained: Retained) {
+  constructor(log: AcceptLog, table: Table, retained: Retained, wheel: TimerWheel) {
+    super();
+    this.#wheel = wheel;
     this.#log = log;
     this.#table = table;
     this.#retained = retained;
@@ -94,6 +101,11 @@ export class RetainedSaver {
     }
   }
 
+  /** The held entries may fill the log, and the engine then stays full although the table has room. */
+  onDeadline(): void {
+    this.retry();
+  }
+
   /** The table holds all retained messages up to this log position. */
   get savedUpTo(): number {
     return this.#savedUpTo;
@@ -133,6 +145,7 @@ export class RetainedSaver {
 
   #leave(topic: string, ats: readonly number[]): void {
     this.#unsaved.set(topic, [...(this.#unsaved.get(topic) ?? []), ...ats]);
+    if (this.dueTick === 0) this.#wheel.set(this, retryMs);
   }
 
   #saved(at: number): void {
