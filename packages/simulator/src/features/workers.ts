@@ -19,6 +19,8 @@ const idleMsMax = 5000;
 const checkMs = 250;
 /** Upper bound on the time in which a healthy system queues a job, or learns of a member. */
 const arrivalMs = 2000;
+/** A log with more unwritten bytes than this is behind. */
+const behindBytes = 16_384;
 /** A large job exceeds this Maximum Packet Size, which some workers have. */
 const smallBytes = 200;
 
@@ -265,12 +267,20 @@ export class Workers implements Feature {
     for (const worker of this.#workers) {
       const { isConnected, held, kind } = worker.client;
       const waiting = isWhole && isConnected && held.length === 0 ? this.#waitingFor(worker) : [];
-      worker.starvedSinceMs = waiting.length > 0 ? (worker.starvedSinceMs ?? nowMs) : null;
+      const isStarved = waiting.length > 0 && !this.#isDiskBehind();
+      worker.starvedSinceMs = isStarved ? (worker.starvedSinceMs ?? nowMs) : null;
       if (nowMs - (worker.starvedSinceMs ?? nowMs) <= idleMsMax) continue;
       world.fail(`${kind.clientId} is idle for 5 s, while the jobs ${waiting.slice(0, 9)} wait`);
       this.#traceGroups();
       worker.starvedSinceMs = null;
     }
+  }
+
+  /** With tiny batches, a slow disk needs seconds for a burst, and the jobs behind it wait for their sync. */
+  #isDiskBehind(): boolean {
+    return this.#plant.world.machines.some(
+      ({ life }) => life!.server.broker.memory.holders.unwritten > behindBytes,
+    );
   }
 
   #traceGroups(): void {
