@@ -8,15 +8,19 @@ export interface FoundTopic {
   readonly message: RetainedPreview | null;
 }
 
-/** @param retained the broker's answer to the same search */
+/**
+ * @param retained the retained messages that the broker has found for the same search
+ * @param recalled the topics of the last messages that the broker has found for it
+ */
 export function findTopics(
   search: string,
   retained: readonly RetainedPreview[],
   pulse: Pulse,
   inPayloads = false,
+  recalled: readonly string[] = [],
 ): readonly FoundTopic[] {
   const messages = new Map(retained.map(message => [message.topic, message]));
-  return [...new Set([...messages.keys(), ...pulse.find(search, inPayloads)])]
+  return [...new Set([...messages.keys(), ...recalled, ...pulse.find(search, inPayloads)])]
     .sort(topicOrder)
     .map(topic => ({ topic, message: messages.get(topic) ?? null }));
 }

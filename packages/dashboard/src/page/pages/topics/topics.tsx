@@ -170,12 +170,12 @@ function NothingFound({ search }: { readonly search: string }) {
   );
 }
 
-function Found({
-  search,
-  inPayloads,
-  tree,
-  pulse,
-}: TreeProps & { readonly search: string; readonly inPayloads: boolean }) {
+interface FoundProps extends TreeProps {
+  readonly search: string;
+  readonly inPayloads: boolean;
+}
+
+function Found({ search, inPayloads, tree, pulse }: FoundProps) {
   const reserved = tree.reserved();
   const [unchecked, setUnchecked] = useState<readonly string[]>([]);
   const toggle = (topic: string): void =>
@@ -184,15 +184,17 @@ function Found({
   const { data, error, reload } = useResource(
     JSON.stringify([search, inPayloads, reserved, reconnects.value]),
     async signal => {
-      await recallTopics(pulse, search);
-      return api.findRetained({ search, inPayloads }, reserved, deletedMax, signal);
+      const recalled = await recallTopics(pulse, search, inPayloads);
+      const retained = await api.findRetained({ search, inPayloads }, reserved, deletedMax, signal);
+      return { recalled, retained };
     },
     isLarge ? 60_000 : refreshMs,
   );
   useChange(retainedEdits.value + (isLarge ? 0 : pulse.removals.value), reload);
   if (error !== undefined) return <Failed why={error} retry={reload} />;
   if (data === undefined) return <Loading />;
-  const found = findTopics(search, data, pulse, inPayloads).slice(0, deletedMax);
+  const { retained, recalled } = data;
+  const found = findTopics(search, retained, pulse, inPayloads, recalled).slice(0, deletedMax);
   const deletable = found.flatMap(({ topic, message }) =>
     topic.startsWith('$') || unchecked.includes(topic) ? [] : (message ?? []),
   );
