@@ -6,8 +6,10 @@ export interface DeviceSettings {
   readonly host: string;
   readonly port: string;
   readonly hasTls: boolean;
-  /** The device's user name and client identifier. */
+  /** The device's client identifier. */
   readonly name: string;
+  /** Default: `name`. */
+  readonly username?: string;
   /** Null if the device needs no login. */
   readonly password: string | null;
 }
@@ -24,14 +26,14 @@ const isPlainName = (text: string): boolean => /^[\w.-]+$/.test(text);
 
 export const isLoopback = (host: string): boolean => /^(localhost|127\.[\d.]+|\[::1\])$/.test(host);
 
-/** Whether the host, the name and the password are plain names, and the port is a number. */
-export function fitsPrograms({ host, port, name, password }: DeviceSettings): boolean {
-  return [host, name, password ?? name].every(isPlainName) && /^\d+$/.test(port);
+/** Whether the host, the names and the password are plain names, and the port is a number. */
+export function fitsPrograms({ host, port, name, username, password }: DeviceSettings): boolean {
+  return [host, name, username ?? name, password ?? name].every(isPlainName) && /^\d+$/.test(port);
 }
 
 /** @returns no programs unless the settings pass {@link fitsPrograms} */
 export function devicePrograms(page: string, settings: DeviceSettings): DeviceProgram[] {
-  const { host, port, hasTls, name, password } = settings;
+  const { host, port, hasTls, name, username = name, password } = settings;
   if (!fitsPrograms(settings)) return [];
   const values: Record<string, string> = {
     'broker.example': host,
@@ -40,14 +42,17 @@ export function devicePrograms(page: string, settings: DeviceSettings): DevicePr
     secret: password ?? '',
     'mqtts:': hasTls ? 'mqtts:' : 'mqtt:',
   };
-  const lines = page
+  const isLogin = (line: string): boolean => / (#|\/\/) login$/.test(line);
+  const fill = (line: string): string =>
+    line.replace(/broker\.example|8883|sensor-7|secret|mqtts:/g, at =>
+      at === 'sensor-7' && isLogin(line) ? username : values[at],
+    );
+  return page
     .split(/\r?\n/)
     .filter(line => hasTls || !/ (#|\/\/) TLS$/.test(line))
-    .filter(line => password !== null || !/ (#|\/\/) login$/.test(line));
-  const filled = lines
+    .filter(line => password !== null || !isLogin(line))
+    .map(fill)
     .join('\n')
-    .replace(/broker\.example|8883|sensor-7|secret|mqtts:/g, at => values[at]);
-  return filled
     .split(/^## /m)
     .slice(1)
     .map(part => {

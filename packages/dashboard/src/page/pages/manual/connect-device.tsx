@@ -11,17 +11,23 @@ import { newPassword } from '../../format/new-password.ts';
 import { sentence } from '../../format/units.ts';
 import { addedDevice } from '../../live/added-device.ts';
 import { useResource } from '../../live/resource.ts';
-import { useSettled } from '../../live/settled.ts';
 import { ManualLink } from '../../manual-link.tsx';
 import { announce, FormContext, useFormState, Wrong } from '../../parts/form-state.tsx';
 import { Empty, Failed, Loading } from '../../parts/states.tsx';
 import { goTo, linkTo, place, refine } from '../../router.ts';
 import { mayGrant } from '../../session.ts';
+import { OtherHolder } from './device-attempts.tsx';
 import { type Device, DeviceSetup, NewDevice } from './device-program.tsx';
+import {
+  type Attributes,
+  chosenAttributes,
+  isLevel,
+  placeholder,
+  TenantCheck,
+  useDeviceUser,
+  variablesOf,
+} from './device-tenant.tsx';
 
-const deviceRules = [{ allow: ['publish', 'subscribe'], topics: ['devices/%u/#'] }];
-
-type Attributes = Readonly<Record<string, string>>;
 type Facts = Awaited<ReturnType<typeof loadFacts>>;
 
 async function loadFacts(signal: AbortSignal) {
@@ -61,7 +67,11 @@ async function loadFacts(signal: AbortSignal) {
     };
   });
   listeners.sort((a, b) => +isLoopback(a.bound) - +isLoopback(b.bound) || +b.hasTls - +a.hasTls);
-  return { listeners, hasUsers: status.hasUsers };
+  return {
+    listeners,
+    hasUsers: status.hasUsers,
+    needsOwnId: values.get('auth.clientIds') === 'own',
+  };
 }
 
 export function ConnectDevice() {
@@ -107,23 +117,20 @@ function Steps(facts: Facts) {
   const hosts = deviceHosts(bound, location.hostname, certificate?.names);
   const host = query.get('host')?.trim() || hosts[0];
   const port = query.get('port')?.trim() || listener.port;
-  const name = query.get('name')?.trim() || 'sensor-7';
-  const user = useUser(facts.hasUsers ? name : '');
-  const attributes = user ? (user.attributes ?? {}) : chosenAttributes(listener.mountPoint);
+  const typed = query.get('name')?.trim() || 'sensor-7';
+  const wanted = query.get('user') ?? typed;
+  const { username, isTaken, exists } = useDeviceUser(wanted, listener.mountPoint, facts.hasUsers);
+  const name = isTaken && facts.needsOwnId ? username : typed;
+  const attributes = chosenAttributes(listener.mountPoint);
   const mountPoint = listener.mountPoint.replace(placeholder, (all, key) => attributes[key] ?? all);
-  const canStore = facts.hasUsers && mayGrant.value && !user && !/\{commonName\}/.test(mountPoint);
+  const canStore =
+    facts.hasUsers && mayGrant.value && !exists && !/\{commonName\}/.test(mountPoint);
   const isOpen = anonymous === 'always' || (anonymous === 'loopback' && isLoopback(host));
-  const needsLogin = canStore || Boolean(user) || !isOpen || listener.mountPoint.includes('${');
+  const needsLogin = canStore || exists || !isOpen || listener.mountPoint.includes('${');
   const password = needsLogin ? 'secret' : null;
-  const device = {
-    host,
-    port,
-    hasTls,
-    name,
-    password,
-    mountPoint,
-    authority: certificate?.authority,
-  };
+  const authority = certificate?.authority;
+  const device = { host, port, hasTls, name, username, password, mountPoint, authority };
+  const isUsable = fitsPrograms(device) && Object.values(attributes).every(isLevel);
   const isAdding = canStore || !needsLogin;
   const submit = (event: SubmitEvent): void => {
     event.preventDefault();
@@ -135,6 +142,9 @@ function Steps(facts: Facts) {
         <FormContext value={form}>
           <Fields {...facts} host={hosts[0]} isRequired={canStore} />
           <Reach {...listener} host={host} hosts={hosts} />
+          {canStore && <TenantCheck mountPoint={mountPoint} attributes={attributes} />}
+          {isTaken && <Taken wanted={wanted} {...device} />}
+          {isAdding && <OtherHolder {...device} />}
           {needsLogin && <Login {...device} hasUsers={facts.hasUsers} canStore={canStore} />}
           {!needsLogin && <p>This listener needs no login, so the broker stores no user.</p>}
           {!fitsPrograms(device) && (
@@ -146,7 +156,7 @@ function Steps(facts: Facts) {
           <Wrong />
           {isAdding && (
             <div class="actions">
-              <button type="submit" class="primary" disabled={!fitsPrograms(device)}>
+              <button type="submit" class="primary" disabled={!isUsable}>
                 Add device
               </button>
             </div>
@@ -158,13 +168,14 @@ function Steps(facts: Facts) {
   );
 }
 
-/** The user of this name; undefined if there is none, or while that is unknown. */
-function useUser(name: string) {
-  const search = useSettled(name);
-  const users = useResource(search, async signal =>
-    search === '' ? [] : (await api.users({ search, sort: 'name' }, signal)).items,
-  ).data;
-  return users?.find(one => one.name === name);
+function Taken({ wanted, username, name }: Device & { readonly wanted: string }) {
+  return (
+    <p class="caution">
+      {username === wanted
+        ? `The user name ${wanted} is taken in a tenant. Enter the tenant of your device.`
+        : `The user name ${wanted} is taken in another tenant, so this device signs in as ${username}, with the identifier ${name}.`}
+    </p>
+  );
 }
 
 /**
@@ -172,11 +183,12 @@ function useUser(name: string) {
  * @param pattern the listener's mount point, with its variables
  */
 async function add(device: Device, pattern: string, attributes: Attributes): Promise<void> {
-  const { name, mountPoint } = device;
+  const { name, username, mountPoint } = device;
   const password = device.password && newPassword();
   if (password !== null) {
-    const rules = mountedRules(deviceRules, pattern);
-    const user = { name, password, isRandom: true, rules, attributes };
+    const topics = [`devices/${username === name ? '%u' : name}/#`];
+    const rules = mountedRules([{ allow: ['publish', 'subscribe'], topics }], pattern);
+    const user = { name: username, password, isRandom: true, rules, attributes };
     announce(`${name} is added`, await api.addUser(user));
   }
   const instructions = <NewDevice {...device} password={password} />;
@@ -197,7 +209,6 @@ function Fields(facts: Facts & { readonly host: string; readonly isRequired: boo
           name={`attr.${key}`}
           usual={chosen[key] ?? ''}
           isRequired={facts.isRequired && chosen[key] === undefined}
-          pattern="[^$\/+#][^\/+#]*"
         />
       ))}
       <label class="field">
@@ -242,26 +253,6 @@ function Reach({ bound, certificate, host, hosts }: ReachProps) {
   );
 }
 
-const placeholder = /\$\{(.+?)\}/g;
-
-function variablesOf(mountPoint: string): string[] {
-  return Array.from(mountPoint.matchAll(placeholder), ([, key]) => key).filter(
-    key => key !== 'commonName',
-  );
-}
-
-/** The values of a mount point's variables: those that were typed, or else those of the tenant whose page has led here. */
-function chosenAttributes(mountPoint: string): Attributes {
-  const { query } = place.value;
-  const levels = query.get('tenant')?.split('/') ?? [];
-  const pairs = mountPoint
-    .split('/')
-    .flatMap((level, at) =>
-      variablesOf(level).map(key => [key, query.get(`attr.${key}`)?.trim() || levels[at]]),
-    );
-  return Object.fromEntries(pairs.filter(([, value]) => value));
-}
-
 interface LoginProps extends Device {
   readonly hasUsers: boolean;
   /** The form adds the user. */
@@ -269,22 +260,27 @@ interface LoginProps extends Device {
 }
 
 /** Says which user and which right the device needs. Rules see topics with their mount point. */
-function Login({ name, hasUsers, canStore, mountPoint: prefix }: LoginProps) {
+function Login({ name, username, hasUsers, canStore, mountPoint: prefix }: LoginProps) {
   const lacking = Array.from(prefix.matchAll(placeholder), ([, key]) => key);
   const topics = <code>{`${prefix}devices/${name}/#`}</code>;
   return (
     <>
       {canStore ? (
         <p>
-          The device gets the user {name}, a random password, and the right to publish and subscribe
-          to {topics}.
+          The device gets the user {username}, a random password, and the right to publish and
+          subscribe to {topics}.
         </p>
       ) : (
         <p>
           The device needs{' '}
-          {hasUsers ? <a href={linkTo('/user', { name })}>the user {name}</a> : 'a login'}, with the
-          right to publish and subscribe to {topics}. In the program, replace <code>secret</code>{' '}
-          with its password.
+          {hasUsers ? (
+            <a href={linkTo('/user', { name: username })}>the user {username}</a>
+          ) : (
+            'a login'
+          )}
+          , with the right to publish and subscribe to {topics}. In the program, replace{' '}
+          <code>secret</code> with its password.
+          {hasUsers && ' If that is lost, set a new password on the user’s page.'}
         </p>
       )}
       {prefix !== '' && (
@@ -305,11 +301,10 @@ function Login({ name, hasUsers, canStore, mountPoint: prefix }: LoginProps) {
 
 interface FieldProps extends Readonly<Record<'label' | 'name' | 'usual', string>> {
   readonly isRequired?: boolean;
-  readonly pattern?: string;
 }
 
 /** A field whose text is the parameter `name` of the page's address. Empty, it stands for `usual`. */
-function Field({ label, name, usual, isRequired, pattern }: FieldProps) {
+function Field({ label, name, usual, isRequired }: FieldProps) {
   return (
     <label class="field">
       {label}
@@ -318,11 +313,11 @@ function Field({ label, name, usual, isRequired, pattern }: FieldProps) {
         value={place.value.query.get(name) ?? ''}
         placeholder={usual}
         required={isRequired}
-        pattern={pattern}
-        title={pattern && 'One level of a topic, without /, + and #'}
         autocapitalize="none"
         spellcheck={false}
-        onInput={event => refine({ [name]: event.currentTarget.value })}
+        onInput={event =>
+          refine({ [name]: event.currentTarget.value, ...(name === 'name' && { user: undefined }) })
+        }
       />
     </label>
   );

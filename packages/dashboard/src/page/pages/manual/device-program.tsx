@@ -13,6 +13,7 @@ import { allPages, textOf } from './manual-texts.ts';
 import { Markdown } from './markdown.tsx';
 
 export interface Device extends DeviceSettings {
+  readonly username: string;
   /** The mount point of its tenant; empty without one. */
   readonly mountPoint: string;
   /** The root certificate in PEM, if the broker has it. */
@@ -55,7 +56,7 @@ export function DeviceSetup(device: Device) {
       )}
       <section>
         <h2>Attempts</h2>
-        <DeviceAttempts name={device.name} mountPoint={device.mountPoint} />
+        <DeviceAttempts {...device} />
       </section>
       <Program {...device} />
     </>
