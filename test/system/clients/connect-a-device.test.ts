@@ -122,7 +122,7 @@ async function tryProgram(fixture: Fixture, language: string, hasTls: boolean): 
   await device.says(/cannot connect: (?!None)\S/);
   const interrupt = await openLine(fixture, port, hasTls ? urls.tls : urls.plain);
   await becomes('online');
-  if (language === 'Python') {
+  if (language === 'Python' || language === 'JavaScript') {
     const shown = (text: string) => new RegExp(manualBlock('start/connect-a-device.md', text));
     await device.says(shown('connect: '));
     await type(sendCommand, name);
