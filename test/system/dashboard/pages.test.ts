@@ -102,7 +102,7 @@ suite('the pages of the dashboard', { skip: chromiumMissing }, () => {
     equal(await page.getByText('Try again').count(), 0);
 
     await visitor.goTo('/clients?search=gauge');
-    await page.getByRole('link', { name: 'its page' }).click();
+    await page.getByRole('link', { name: 'gauge', exact: true }).click();
     await page.getByText('it disconnected').waitFor();
   });
 });

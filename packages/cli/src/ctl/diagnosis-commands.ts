@@ -23,6 +23,7 @@ export function refusalText(entry: RefusalEntry & { home?: number }): string {
     clientId,
     username && `user ${username}`,
     entry.mountPoint && `tenant ${entry.mountPoint}`,
+    entry.isTenantUnknown && "tenant unknown (it may be any tenant's device)",
     address && `from ${address}`,
     topic && `topic ${topic}`,
     entry.home !== undefined && `home ${entry.home}`,

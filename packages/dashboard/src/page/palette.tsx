@@ -11,7 +11,7 @@ import './palette.css';
 import { groups } from './pages/pages.ts';
 import { Icon, type IconName } from './parts/icon.tsx';
 import { linkTo } from './router.ts';
-import { isOpenToUser } from './session.ts';
+import { isOpenToUser, mayRead } from './session.ts';
 
 interface Hit {
   readonly icon: IconName;
@@ -87,7 +87,7 @@ async function find(typed: string): Promise<void> {
     api.refused(query).catch(none),
     api.offlineClients({ ...query, leftovers: false }).catch(none),
     api.departures(query).catch(none),
-    api.findRetained({ search: typed }, [], hitsMax).catch(() => []),
+    mayRead.value ? api.findRetained({ search: typed }, [], hitsMax).catch(() => []) : [],
   ]);
   if (typed !== text.value) return;
   const clients = [

@@ -128,9 +128,10 @@ type FixOf = (refused: Refused) => Fix | undefined;
 /** The limit that a refusal's detail names. A tenant's limits are on its page. */
 const limits: FixOf = ({ detail, mountPoint: name, cause }) => {
   const [key] = /\blimits\.\w+/.exec(detail) ?? [];
-  const isOfTenant =
-    detail.includes('the tenant') || cause === 'publish_rate' || cause === 'payload_size';
-  if (key === undefined && isOfTenant && name !== undefined)
+  // These refusals do not say whether the limit is the client's, its user's or its tenant's.
+  if (key === undefined && (cause === 'publish_rate' || cause === 'payload_size'))
+    return { label: 'Open the client limits', path: '/client-limits' };
+  if (key === undefined && detail.includes('the tenant') && name !== undefined)
     return { label: 'Open the tenant', path: '/tenant', query: { name } };
   return key === undefined ? { label: 'Open the limits', path: '/limits' } : limitFix(key);
 };

@@ -1,4 +1,4 @@
-/** Downloaded on demand: the pages that change the broker's setup, and a topic's history. */
+/** Downloaded on demand: the pages that change the broker's setup, a topic's history, and the forms of a client or a topic. */
 export { AllowDialog } from './access/allow-dialog.tsx';
 export { Bans } from './access/bans.tsx';
 export { Explain } from './access/explain.tsx';
@@ -11,6 +11,9 @@ export { FlowPage } from './flows/flow.tsx';
 export { FlowEditor } from './flows/flow-editor.tsx';
 export { Flows } from './flows/flows.tsx';
 export { QueuePage, Queues } from './flows/queues.tsx';
+export { ClientAttributes } from './forms/client-attributes.tsx';
+export { ClientCommand } from './forms/client-command.tsx';
+export { EditForm, PublishForm } from './forms/publish-form.tsx';
 export { SchemaPage, Schemas } from './schemas/schemas.tsx';
 export { Audit } from './settings/audit.tsx';
 export { ClientLimits } from './settings/client-limits.tsx';

@@ -14,6 +14,7 @@ import { Traffic } from './clients/traffic.tsx';
 import { Cluster } from './health/cluster.tsx';
 import { Overview } from './health/overview.tsx';
 import { Problems } from './health/problems.tsx';
+import { TenantPage } from './health/tenant.tsx';
 import { lazyModule, onDemand } from './on-demand.tsx';
 import { Live } from './topics/live.tsx';
 import { Topics } from './topics/topics.tsx';
@@ -36,7 +37,6 @@ export interface PageGroup {
   readonly pages: readonly PageEntry[];
 }
 
-const tenant = lazyModule(() => import('./health/tenant.tsx'));
 const manual = lazyModule(() => import('./manual/manual.tsx'));
 
 export const groups: readonly PageGroup[] = [
@@ -61,7 +61,7 @@ export const groups: readonly PageGroup[] = [
       { path: '/slow', title: 'Slow clients', Component: SlowClients },
       { path: '/traffic', title: 'Traffic', Component: Traffic },
       { path: '/tenants', title: 'Tenants', Component: onDemand('Tenants') },
-      { path: '/tenant', title: 'Tenant', Component: tenant('TenantPage'), within: '/tenants' },
+      { path: '/tenant', title: 'Tenant', Component: TenantPage, within: '/tenants' },
       {
         path: '/connect',
         title: 'Connect a device',

@@ -65,6 +65,12 @@ export function UserPage() {
           <code>godwit passwd</code>.
         </p>
       )}
+      {user === null && name !== '' && mayGrant.value && (
+        <p class="caution words">
+          The broker has no user {name}. It was removed, was never added, or signs in through
+          another service. This form adds it.
+        </p>
+      )}
       {user === null && !mayGrant.value && <Empty title="There is no user of this name" />}
       {mayGrant.value && (isStored || user === null) && (
         <UserForm key={`form ${version}`} user={user} newName={name} onSaved={saved} />

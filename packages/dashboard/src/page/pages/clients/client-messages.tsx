@@ -12,8 +12,10 @@ import { SimpleTable } from '../../parts/simple-table.tsx';
 import { linkTo } from '../../router.ts';
 import { mayRead, mayWrite } from '../../session.ts';
 import { Fold } from '../fold.tsx';
-import { ClientCommand } from './client-command.tsx';
+import { onDemand } from '../on-demand.tsx';
 import './client-messages.css';
+
+const ClientCommand = onDemand('ClientCommand');
 
 const refreshMs = 2_000;
 
@@ -49,7 +51,12 @@ function LastMessages(query: ClientRef) {
     signal => call('get /last-messages', { query, signal }),
     refreshMs,
   );
-  if (list.data?.isKept === false) return null;
+  if (list.data?.isKept === false)
+    return (
+      <p class="quiet">
+        The broker keeps no last messages, because <code>admin.lastMessagesBytesMax</code> is 0.
+      </p>
+    );
   return (
     <section class="last-messages">
       <h2>Last messages</h2>

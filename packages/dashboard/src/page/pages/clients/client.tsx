@@ -1,7 +1,7 @@
 /** The page of one client: its refusals, connection, subscriptions and queue. */
 
 import { offlineDeliveryText } from '@godwit/admin/internal';
-import type { Session } from '../../api/answers.ts';
+import type { ClientRef, Session } from '../../api/answers.ts';
 import { api } from '../../api/api.ts';
 import { ago, fullTime } from '../../format/times.ts';
 import { bytes, count, counted, duration } from '../../format/units.ts';
@@ -15,8 +15,9 @@ import { Failed, Loading } from '../../parts/states.tsx';
 import { goTo, linkTo, place } from '../../router.ts';
 import { mayRead, mayWrite } from '../../session.ts';
 import { Fold } from '../fold.tsx';
+import { onDemand } from '../on-demand.tsx';
 import { tenantQuery } from '../tenant-choice.tsx';
-import { ClientAttributes } from './client-attributes.tsx';
+import { ClientBan } from './client-ban.tsx';
 import { ClientDepartures } from './client-departure.tsx';
 import { ClientMessages } from './client-messages.tsx';
 import { chosenTenant, clientKey, exactTenant, TenantLink, userOf } from './client-name.tsx';
@@ -24,6 +25,8 @@ import { ClientTrace } from './client-trace.tsx';
 import { protocolNames } from './protocol-names.ts';
 import { RefusalsOf } from './refused.tsx';
 import { ClientCounts } from './traffic.tsx';
+
+const ClientAttributes = onDemand('ClientAttributes');
 
 const refreshMs = 2_000;
 const rowsMax = 50;
@@ -43,9 +46,11 @@ export function ClientPage() {
       </p>
       <header class="head">
         <h1>{id}</h1>
-        {data && mayWrite.value && <Actions client={data} changed={client.reload} />}
+        {data !== undefined && id !== '' && mayWrite.value && (
+          <Actions named={named} client={data} changed={client.reload} />
+        )}
       </header>
-      {data !== undefined && <State client={data} />}
+      {data !== undefined && <State named={named} client={data} />}
       {data?.isConnected && <ClientCounts {...named} />}
       <ClientMessages client={named} session={data} />
       {id !== '' && (
@@ -78,8 +83,14 @@ export function ClientPage() {
   );
 }
 
+interface StateProps {
+  readonly named: ClientRef;
+  /** Null if the client has no session. */
+  readonly client: Session | null;
+}
+
 /** One line that says whether the client is there, and who it is. */
-function State({ client }: { readonly client: Session | null }) {
+function State({ named, client }: StateProps) {
   const connection = client?.connection;
   const user = client && userOf(client);
   return (
@@ -89,9 +100,11 @@ function State({ client }: { readonly client: Session | null }) {
       ) : (
         <b class="offline">Offline</b>
       )}
+      {!connection && mayRead.value && <ClientBan {...named} user={user} />}
       <span class="quiet">
         {client === null && ' · no session, so no message is kept for it'}
-        {user && ` · user ${user}`}
+        {user && ' · user '}
+        {user && (mayRead.value ? <a href={linkTo('/user', { name: user })}>{user}</a> : user)}
         {client?.mountPoint && (
           <>
             {' · tenant '}
@@ -103,49 +116,67 @@ function State({ client }: { readonly client: Session | null }) {
           client.subscriptions > 0 &&
           ' · nothing is kept for it while it is offline'}
         {client?.subscriptions === 0 && ' · subscribes to nothing'}
+        {mayRead.value && (
+          <>
+            {' · '}
+            <a
+              href={linkTo('/connect', {
+                name: named.clientId,
+                user: user ?? undefined,
+                tenant: named.mountPoint,
+              })}
+            >
+              Program and password
+            </a>
+          </>
+        )}
       </span>
     </p>
   );
 }
 
-interface ActionProps {
-  readonly client: Session;
+interface ActionProps extends StateProps {
   readonly changed: () => Promise<void>;
 }
 
 const returns = 'A device that reconnects by itself will return. To keep it out, ban it.';
 
-function Actions({ client, changed }: ActionProps) {
-  const { clientId, isConnected } = client;
-  const who = { kind: 'clientId', value: clientId, ...tenantQuery(exactTenant(client)) };
+function Actions({ named, client, changed }: ActionProps) {
+  const { clientId, mountPoint } = named;
+  const isConnected = client?.isConnected;
+  const who = { kind: 'clientId', value: clientId, ...tenantQuery(mountPoint) };
   const disconnect = async (): Promise<void> => {
-    if (await attempt(`Disconnected. ${returns}`, () => api.disconnect(client))) await changed();
+    if (await attempt(`Disconnected. ${returns}`, () => api.disconnect(named))) await changed();
   };
   const end = async (): Promise<void> => {
     const text = `Its subscriptions and the messages that wait for it are lost.${isConnected ? ` ${returns}` : ''}`;
     if (!(await ask(`End the session of ${clientId}?`, text, 'End session'))) return;
-    if (await attempt('The session has ended', () => api.endSession(client)))
-      goTo('/clients', { tenant: client.mountPoint });
+    if (await attempt('The session has ended', () => api.endSession(named)))
+      goTo('/clients', { tenant: mountPoint });
   };
   return (
     <div class="actions">
-      <button
-        disabled={!isConnected}
-        type="button"
-        title={returns}
-        onClick={() => void disconnect()}
-      >
-        Disconnect
-      </button>
+      {client && (
+        <button
+          disabled={!isConnected}
+          type="button"
+          title={returns}
+          onClick={() => void disconnect()}
+        >
+          Disconnect
+        </button>
+      )}
       <a class="button" href={linkTo('/client-limits', who)}>
         Limit
       </a>
       <a class="button" href={linkTo('/bans', who)}>
         Ban
       </a>
-      <button type="button" class="danger" onClick={() => void end()}>
-        End session
-      </button>
+      {client && (
+        <button type="button" class="danger" onClick={() => void end()}>
+          End session
+        </button>
+      )}
     </div>
   );
 }

@@ -13,14 +13,8 @@ import { Empty } from '../../parts/states.tsx';
 import { linkTo, place, refine } from '../../router.ts';
 import { mayRead } from '../../session.ts';
 import { reasonText } from './client-departure.tsx';
-import {
-  ClientName,
-  chosenTenant,
-  clientKey,
-  clientLink,
-  TenantFilter,
-  userOf,
-} from './client-name.tsx';
+import { ClientName, chosenTenant, clientKey, TenantFilter, userOf } from './client-name.tsx';
+import { FormerClients } from './former-clients.tsx';
 import { OfflineList } from './offline-list.tsx';
 
 type ClientQuery = ApiQuery<'get /clients'>;
@@ -167,14 +161,7 @@ function NoClients({ isFiltered, id }: NoClientsProps) {
   if (isFiltered) {
     return (
       <Empty title="No matching clients">
-        Try fewer letters, or another state.{' '}
-        {id !== '' && (
-          <>
-            A client whose session has ended is not listed, but{' '}
-            <a href={clientLink({ clientId: id, mountPoint: chosenTenant() })}>its page</a> shows
-            its refusals and departures.
-          </>
-        )}
+        Try fewer letters, or another state. {id !== '' && <FormerClients find={id} />}
       </Empty>
     );
   }

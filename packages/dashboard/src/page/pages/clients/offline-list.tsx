@@ -11,6 +11,7 @@ import { Empty } from '../../parts/states.tsx';
 import { place, refine } from '../../router.ts';
 import { reasonText } from './client-departure.tsx';
 import { ClientName, chosenTenant, clientKey } from './client-name.tsx';
+import { FormerClients } from './former-clients.tsx';
 
 /** The most rows that the broker sorts. */
 const rowsMax = 100_000;
@@ -92,7 +93,7 @@ export function OfflineList({ find }: { readonly find: string }) {
         empty={
           <Empty title={find === '' ? 'No client is offline' : 'No matching clients'}>
             A client whose session has ended is listed only if the configuration has{' '}
-            <code>[presence]</code>.
+            <code>[presence]</code>. {find !== '' && <FormerClients find={find} />}
           </Empty>
         }
       />

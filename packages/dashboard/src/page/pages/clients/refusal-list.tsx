@@ -141,6 +141,9 @@ function Story({ row, within }: Pick<Props, 'within'> & { readonly row: RefusedA
         )}
         . {!within && !isExplained && reason} {said && !within?.detail && sentence(said)} {rights}
       </p>
+      {row.isTenantUnknown && clientId && (
+        <p class="caution">Its tenant is unknown, so this may be another tenant’s device.</p>
+      )}
       <Topics {...row} />
       <p class="quiet small">{facts.filter(Boolean).join(' · ')}</p>
       {!within && <Advice {...row} />}

@@ -109,7 +109,8 @@ export function ClientLimits() {
       </header>
       <p class="about quiet">
         Changes apply at once, but messages in flight from the next connection on. The clients of a
-        tenant share its rates.
+        tenant share its rates. All other clients have{' '}
+        <a href={linkTo('/limits')}>the broker’s limits</a>.
       </p>
       <div class="beside">
         <section>

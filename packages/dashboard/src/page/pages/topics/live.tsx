@@ -7,8 +7,10 @@ import { Empty, Failed } from '../../parts/states.tsx';
 import { place, refine } from '../../router.ts';
 import { mayWrite } from '../../session.ts';
 import './live.css';
+import { onDemand } from '../on-demand.tsx';
 import { MessageList, SaveMessages } from './message-list.tsx';
-import { PublishForm } from './publish-form.tsx';
+
+const PublishForm = onDemand('PublishForm');
 
 export function Live() {
   const filter = place.value.query.get('filter') ?? '';

@@ -24,12 +24,12 @@ import { onDemand } from '../on-demand.tsx';
 import { decoded } from './decoded.ts';
 import { deleteRetained, retainedEdits } from './delete-retained.tsx';
 import { MessageList, SaveMessages } from './message-list.tsx';
-import { EditForm } from './publish-form.tsx';
 import { Receivers } from './receivers.tsx';
 import { Sender } from './sender.tsx';
 import { TopicNumbers } from './topic-numbers.tsx';
 import './topic.css';
 
+const EditForm = onDemand('EditForm');
 const TopicHistory = onDemand('TopicHistory');
 
 const refreshMs = 2_000;

@@ -7,7 +7,7 @@ import { call } from '../../api/request.ts';
 import type { Fix } from '../../format/alarm-fix.ts';
 import { timeText } from '../../format/times.ts';
 import { sentence } from '../../format/units.ts';
-import { linkTo } from '../../router.ts';
+import { linkTo, place } from '../../router.ts';
 import { isOpenToUser, mayWrite } from '../../session.ts';
 import { ActionButton } from '../action-button.tsx';
 import { Icon } from '../icon.tsx';
@@ -142,7 +142,8 @@ function Muting({ mute, mutedUntilMs, tone }: Problem) {
 }
 
 export function FixLink({ label, path, query }: Fix) {
-  if (!isOpenToUser(path)) return null;
+  const here = linkTo(place.value.path, Object.fromEntries(place.value.query));
+  if (!isOpenToUser(path) || linkTo(path, query) === here) return null;
   return (
     <a class="button" href={linkTo(path, query)}>
       {label}

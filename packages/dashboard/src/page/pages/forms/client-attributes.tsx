@@ -10,13 +10,16 @@ import { SimpleTable } from '../../parts/simple-table.tsx';
 import { TextField } from '../../parts/text-field.tsx';
 import { linkTo } from '../../router.ts';
 import { mayWrite } from '../../session.ts';
-import { clientKey } from './client-name.tsx';
 
 const refreshMs = 5_000;
 const sources = { client: 'the client', identity: 'its identity', owner: 'people' } as const;
 
 export function ClientAttributes(client: ClientRef) {
-  const list = useResource(clientKey(client), signal => api.attributes(client, signal), refreshMs);
+  const list = useResource(
+    `${client.clientId}\0${client.mountPoint}`,
+    signal => api.attributes(client, signal),
+    refreshMs,
+  );
   const set = async (path: string, value: string | null): Promise<boolean> => {
     const what = value === null ? 'removed' : 'set';
     const isDone = await attempt(`${path} is ${what}`, () => api.setAttribute(client, path, value));

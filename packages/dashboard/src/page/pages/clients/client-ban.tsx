@@ -1,0 +1,53 @@
+/** Says in a client's headline that its identifier, or its last user or address, is banned. */
+import type { ClientRef } from '../../api/answers.ts';
+import { api } from '../../api/api.ts';
+import { fullTime } from '../../format/times.ts';
+import { useResource } from '../../live/resource.ts';
+import { linkTo } from '../../router.ts';
+import { InTenant } from '../tenant-choice.tsx';
+import { clientKey } from './client-name.tsx';
+
+const refreshMs = 5_000;
+
+interface Props extends ClientRef {
+  /** The user of its session. Without a session, its latest refusal names the user. */
+  readonly user: string | null;
+}
+
+/** The ban that lasts longest; null without one. */
+async function banOf({ user, ...client }: Props, signal: AbortSignal) {
+  const last = (await api.refused(client, signal)).items.find(one => !one.isTenantUnknown);
+  const names = {
+    clientId: client.clientId,
+    username: user ?? last?.username,
+    address: last?.address,
+  };
+  const lists = await Promise.all(
+    Object.entries(names).map(async ([kind, search]) => {
+      const bans = search ? (await api.bans({ search, limit: 1000 }, signal)).items : [];
+      return bans.filter(ban => ban.kind === kind && ban.value === search);
+    }),
+  );
+  const never = Number.MAX_SAFE_INTEGER;
+  const own = lists
+    .flat()
+    .filter(
+      ({ mountPoint }) =>
+        mountPoint === undefined || mountPoint === (client.mountPoint ?? mountPoint),
+    );
+  return own.sort((a, b) => (b.expiresAtMs ?? never) - (a.expiresAtMs ?? never)).at(0) ?? null;
+}
+
+export function ClientBan(client: Props) {
+  const ban = useResource(clientKey(client), signal => banOf(client, signal), refreshMs).data;
+  if (!ban) return null;
+  return (
+    <>
+      {' · '}
+      <a class="refused" href={linkTo('/bans')}>
+        banned {ban.expiresAtMs === null ? 'for ever' : `until ${fullTime(ban.expiresAtMs)}`}
+      </a>
+      {client.mountPoint === undefined && <InTenant mountPoint={ban.mountPoint} />}
+    </>
+  );
+}
