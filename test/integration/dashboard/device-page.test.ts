@@ -1,5 +1,5 @@
 /** A device's page and the ways to it, on a new broker without logins and on one with tenants. */
-import { deepEqual, doesNotMatch, equal, match, ok } from 'node:assert/strict';
+import { deepEqual, doesNotMatch, equal, match, ok, rejects } from 'node:assert/strict';
 import { test } from 'node:test';
 import { run } from '@godwit/testkit/program';
 import { chromiumMissing, click, field, Visitor } from '../../support/dashboard/browser.ts';
@@ -42,6 +42,10 @@ test('a newcomer finds the first message, and connects a device without a login'
   await click(page, 'Edit and publish');
   await see('does not remember a message’s properties');
   equal(await page.getByText('deleted').count(), 0);
+  await run('mosquitto_pub', ['-p', port, '-t', 'pump', '-m', 'secret-north-pump']);
+  await visitor.goTo('/topics?search=Secret-north');
+  await page.reload();
+  await page.getByRole('row', { name: /^pump.*secret-north-pump/ }).waitFor();
 
   await run('mosquitto_pub', ['-p', port, '-t', long, '-m', '4', '-r']);
   await visitor.goTo('/live?filter=%23');
@@ -56,13 +60,21 @@ test('a newcomer finds the first message, and connects a device without a login'
   await see('No device is connected');
   await follow('Connect a device');
   await click(page, 'Add device');
-  const { code } = await runProgram();
+  const { code, device } = await runProgram();
+  await device.says(/connect: Success/);
   doesNotMatch(code, /username|password/);
   await page.getByRole('row', { name: /devices\/sensor-7\/status online/ }).waitFor();
   deepEqual(
     visitor.faults().filter(text => !text.includes('404')),
     [],
   );
+});
+
+test('a page says that the broker keeps no last messages', { skip }, async () => {
+  await using site = new Site();
+  const { visitor, see } = await visit(site, '[admin]\nlastMessagesBytesMax = 0');
+  await visitor.goTo('/client?id=pump');
+  await see('keeps no last messages');
 });
 
 const tenants = `mountPoint = "tenants/\${tenant}/"
@@ -161,6 +173,85 @@ test('a tenant’s device is added in one form, takes commands, and leaves its l
     deepEqual(JSON.parse(await site.api(`/api/v1/users/${name}`)).rules[0].topics, [
       `tenants/\${tenant}/%u/#`,
     ]);
+  deepEqual(
+    visitor.faults().filter(text => !text.includes('404')),
+    [],
+  );
+});
+
+test('a device whose name is taken stays in its tenant, and its page explains it', {
+  skip,
+}, async () => {
+  await using site = new Site();
+  const toml = `${tenants}[admin]\nrequestsPerSecondMax = 1000`;
+  const { visitor, page, see, follow, runProgram } = await visit(site, toml);
+  const password = 'p'.repeat(22);
+  const addUser = (name: string, tenant: string) =>
+    site.api('/api/v1/users', 'POST', { name, password, attributes: { tenant } });
+  await addUser('gateway', 'west');
+  await addUser('old', 'up');
+  const west = await site.connect('gateway', { username: 'gateway', password });
+  const pump = await site.connect('pump', { username: 'old', password });
+
+  await visitor.goTo('/connect?name=gateway');
+  await see('is taken in a tenant. Enter the tenant');
+  await field(page, 'Tenant').fill('a/b');
+  await see('one level of a topic');
+  await field(page, 'Tenant').fill('Up');
+  await see('starts a new tenant. Did you mean tenants/up/?');
+  await field(page, 'Tenant').fill('tenants/up/');
+  await see('taken in another tenant, so this device signs in as up-gateway');
+  doesNotMatch(await page.locator('main').innerText(), /west|is connected|new tenant/);
+  await click(page, 'Add device');
+  await see('gateway is not connected');
+  const { device } = await runProgram();
+  await page.getByRole('row', { name: /devices\/gateway\/status online/ }).waitFor();
+  ok(west.connected);
+  await device.stop();
+  await page.reload();
+  await page.getByRole('link', { name: 'up-gateway' }).waitFor();
+  await follow('Program and password');
+  await see('"up-gateway", "secret"');
+  await follow('the user up-gateway');
+  await see('Change this user');
+
+  await visitor.goTo('/connect?name=pump&tenant=tenants/up/');
+  await see('Another user, old, holds the identifier pump');
+  await click(page, 'Add device');
+  await see('pump is not connected');
+  await see('Another user, old, holds the identifier pump');
+  await click(page, 'Done');
+
+  const limit = { kind: 'clientId', value: 'pump', mountPoint: 'tenants/up/', payloadBytesMax: 1 };
+  await site.api('/api/v1/client-limits', 'PUT', limit);
+  await rejects(pump.publishAsync('long', 'too long', { qos: 1 }));
+  await follow('Open the client limits');
+  await page.getByRole('row', { name: /pump.*Payload bytes/ }).waitFor();
+
+  await pump.endAsync();
+  await visitor.goTo('/clients?search=pum');
+  await follow('pump');
+  await see('no session');
+  await page.getByRole('link', { name: 'Limit', exact: true }).waitFor();
+  await follow('Ban');
+  equal(await page.getByLabel('Applies in').inputValue(), 'tenants/up/');
+  const ban = { kind: 'username', value: 'old', mountPoint: 'tenants/up/', seconds: 3600 };
+  await site.api('/api/v1/bans', 'POST', ban);
+  await visitor.goTo('/client?id=pump&tenant=tenants/up/');
+  await see(/^banned until .*\d/);
+  deepEqual(await visitor.barriers(), []);
+
+  await rejects(site.connect('gateway', { username: 'stranger', password }));
+  await visitor.goTo('/client?id=gateway&tenant=tenants/west/');
+  await see('may be another tenant’s device');
+  match(await site.ctl('diagnose', 'gateway', '--mount-point', 'tenants/west/'), /tenant unknown/);
+  await visitor.goTo('/user?name=removed');
+  await see('The broker has no user removed.');
+
+  site.write('godwit.toml', `[[listeners]]\nport = 0\n${toml}\n[auth]\nclientIds = "own"`);
+  await site.api('/api/v1/config/reload', 'POST');
+  await visitor.goTo('/connect?name=gateway&tenant=tenants/down/');
+  await see('signs in as down-gateway, with the identifier down-gateway');
   deepEqual(
     visitor.faults().filter(text => !text.includes('404')),
     [],

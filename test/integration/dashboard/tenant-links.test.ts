@@ -141,5 +141,14 @@ suite('actions in a tenant', { skip: chromiumMissing }, () => {
     await customer.page.keyboard.type('a/#');
     await customer.page.getByText('search the manual').waitFor();
     doesNotMatch(await customer.page.getByRole('dialog').innerText(), /follow its|search topics/);
+    await customer.page.getByRole('combobox').fill('gate');
+    await customer.page
+      .getByRole('option', { name: /^gateway/ })
+      .first()
+      .waitFor();
+    deepEqual(
+      customer.complaints.filter(text => text.includes('403')),
+      [],
+    );
   });
 });
