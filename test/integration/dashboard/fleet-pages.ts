@@ -109,7 +109,10 @@ async function lists(): Promise<void> {
   await see('{"temp":11}');
   equal(await page.getByText('{"temp"').count(), 1);
   await visitor.goTo('/connect?name=fridge-31');
+  await see('is taken in a tenant');
+  await field(page, 'Tenant').fill('birch');
   await see('tenants/birch/devices/fridge-31/#');
+  await field(page, 'Tenant').fill('');
   await field(page, 'Device name').fill('new');
   await see('The device gets the user new');
   await field(page, 'Tenant').and(page.locator(':invalid')).waitFor();
