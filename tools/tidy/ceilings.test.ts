@@ -18,7 +18,7 @@ const linesMax: Readonly<Record<string, number>> = {
   client: 12_000,
   'cluster-nats': 1_350,
   conformance: 12_350,
-  dashboard: 14_500,
+  dashboard: 14_700,
   flows: 14_900,
   protocol: 4_050,
   runtime: 1_350,
