@@ -89,6 +89,22 @@ async function fillDisk(holder: Holder, roomBytes: number) {
   ok((await holder.take(site)).includes('later'));
 }
 
+async function removeOnFull(holder: Holder) {
+  await using site = await started(holder);
+  await putAll(site, holder, three);
+  site.disk.bytesMax = site.disk.bytesUsed;
+  for (let count = 0; await holder.put(site, { name: 'large', bytes: 30_000 }); count += 1)
+    ok(count < 200, 'the disk does not fill');
+  await site.reload({});
+  await site.run(holder.remove!(site));
+  site.disk.bytesMax = Number.POSITIVE_INFINITY;
+  await site.clock.advance(5000);
+  await site.reload(holder.settings({}));
+  await putAll(site, holder, ['later']);
+  await site.restart('kill');
+  await expectHeld(site, holder, ['later']);
+}
+
 const columns: Record<ContractColumn, [promise: string, check: (holder: Holder) => Promise<void>]> =
   {
     kill: ['a kill loses nothing', crash('kill')],
@@ -225,5 +241,7 @@ for (const [name, holder] of Object.entries(holders)) {
     for (const [column, [promise, check]] of Object.entries(columns)) {
       if (!(column in holder.notApplicable)) test(promise, () => check(holder));
     }
+    if (holder.remove)
+      test('its removal does not wait for a full disk', () => removeOnFull(holder));
   });
 }

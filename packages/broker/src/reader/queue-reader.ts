@@ -105,6 +105,7 @@ export class QueueReader implements Reader, Receiver, SessionReader {
   #reservedBytes = 0;
   #dropped = 0;
   #isClosed = false;
+  #isDiscarded = false;
   #spilling: Promise<void> | null = null;
   #spillAfterMs = 0;
   /** Publishers wait for this; null while none does. */
@@ -344,16 +345,21 @@ export class QueueReader implements Reader, Receiver, SessionReader {
     this.#wake();
   }
 
-  /** Releases every waiting message and waits until the backlog's files are gone. */
+  /** Releases every message, also those that arrive later, and waits until the backlog's files are gone. */
   async discard(): Promise<void> {
     const { durability, stream } = this.#parts;
-    const settled = (): Promise<void> =>
-      new Promise(done => durability.engine.accepts.settle(done));
+    let isSettled = false;
     this.close();
-    await settled();
+    this.#isDiscarded = true;
     this.done(this.#lastNumber);
     await this.#spilling;
-    await settled();
+    durability.engine.accepts.settle(() => {
+      isSettled = true;
+      this.#wake();
+    });
+    // A full disk may need the room of these files before it can write anything.
+    while (!isSettled && !durability.isFull && durability.health !== 'failed')
+      await this.#changed(undefined);
     await stream.trim(this.#lastNumber);
   }
 
@@ -412,6 +418,7 @@ export class QueueReader implements Reader, Receiver, SessionReader {
       this.#held.pushUnstored(number, packet, timeMs);
     }
     if (count > 0) this.#following.splice(0, count);
+    if (this.#isDiscarded) this.done(this.#lastNumber);
     if (this.bounds.whenFull === 'drop-oldest') this.#dropOverflow();
     this.spillIfNeeded();
     this.#wake();

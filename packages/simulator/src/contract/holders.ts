@@ -46,6 +46,8 @@ export interface Holder {
   finishOne?(site: Site, names: readonly string[]): Promise<string>;
   /** What an operator does to get the room of all items back. Default: `take`. */
   free?(site: Site): Promise<unknown>;
+  /** Deletes the holder after it has left the configuration. Only a holder with a name has this. */
+  remove?(site: Site): Promise<unknown>;
   /** The number of items that take room, as the operator sees it without a receiver looking. */
   count(site: Site): number;
   /** The time that the holder has noted for its newest item. */
@@ -226,6 +228,7 @@ const flowBacklog: Holder = {
   take: written,
   ignoresExpiry: true,
   hasOwnFiles: true,
+  remove: site => site.server.flows!.remove('out'),
   count: site => statusOf(site).waitingMessages,
   notApplicable: {
     rights: notForClients,
@@ -284,6 +287,7 @@ const stream: Holder = {
   },
   hasOwnFiles: true,
   ignoresExpiry: true,
+  remove: site => site.broker.streams.remove('log'),
   count: site => streamOf(site).messages,
   newestMs: async site =>
     (await site.run(site.broker.streams.history('log', { order: 'newest', limit: 1 }))).items[0]
@@ -320,6 +324,7 @@ const workQueue: Holder = {
   },
   free: site => site.run(site.broker.queues.purge('jobs')),
   hasOwnFiles: true,
+  remove: site => site.broker.queues.remove('jobs'),
   count: site => queueOf(site).waitingMessages,
   notApplicable: {
     bound: 'a queue refuses new jobs at its bound, and keeps those that it has acknowledged',
