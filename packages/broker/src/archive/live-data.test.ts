@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { brokerMark, writeBrokerMark } from '../format/broker-mark.ts';
 import { EntryWriter } from '../format/entry-writer.ts';
 import { noProgress, writeProgress } from '../format/progress-mark.ts';
-import { writeSession } from '../format/session-record.ts';
+import { readerOwner, writeSession } from '../format/session-record.ts';
 import { writeWill } from '../format/will-record.ts';
 import { encodeMessage } from '../message/encode-message.ts';
 import { LiveData } from './live-data.ts';
@@ -16,7 +16,7 @@ const content = {
   properties: {},
 } as const;
 
-/** Session 1 and will 7 are stored, and the marks cover the log up to position 100. */
+/** Session 1, reader 3 with a backlog up to 5, and will 7 are stored, and the marks cover the log up to position 100. */
 function storedData(): LiveData {
   const live = new LiveData();
   const into = new Uint8Array(100);
@@ -25,6 +25,9 @@ function storedData(): LiveData {
     'a',
     writeSession({ number: 1, expirySeconds: 9, expiresAtMs: 0, owner: null, attributes: '' }),
   );
+  const reader = { number: 3, expirySeconds: 9, expiresAtMs: 0, attributes: '' };
+  live.addRow('sessions', '$flow/out', writeSession({ ...reader, owner: readerOwner }));
+  live.addStream('flow-out', 5);
   const origin = { id: 7, session: 1, account: '' };
   live.addRow('wills', 'a', writeWill({ clientId: 'a', dueAtMs: 0, will: content, origin }));
   const progress = {
@@ -48,6 +51,8 @@ const entries: [title: string, isNeeded: boolean, fields: Record<string, number>
   ['a dropped message', false, { number: 4 }],
   ['a queued message', true, { number: 5 }],
   ['a message of an ended session', false, { number: 5, session: 2 }],
+  ["a message in a reader's backlog", false, { number: 5, session: 3 }],
+  ["a message after a reader's backlog", true, { number: 6, session: 3 }],
   ['a retained message that the table has', false, { retained: 1 }],
   ['a retained message that the table lacks', true, { retained: 1, position: 101 }],
   ["a QoS 2 message that its publisher's mark covers", false, { inbound: 1 }],

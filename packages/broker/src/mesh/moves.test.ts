@@ -88,6 +88,26 @@ for (const victim of ['nobody', 'a', 'b']) {
   }
 }
 
+test('a move waits until the other homes have stored what their peers have confirmed', async t => {
+  const world = await meshWorld(['a', 'b', 'c']);
+  const id = world.keyOn('b', 'c');
+  const client = await world.lasting(id);
+  await subscribe(client, 'in');
+  client.stream.destroy();
+  world.brokers.get('a')!.publish('in', 'once', { qos: 2 });
+  await world.clock.advance(1000);
+  const settle = t.mock.method(world.engines.get('a')!.accepts, 'settle', () => {});
+  await setHomes(world.store, ['a', 'c']);
+  await world.clock.advance(20_000);
+  assert.equal(
+    sharesOf(world.map, 'b').length,
+    sharesOf(firstShareMap(['a', 'b', 'c']), 'b').length,
+  );
+  settle.mock.restore();
+  await world.heal();
+  assert.deepEqual(await textsAt(await world.lasting(id)), ['once']);
+});
+
 test('one home grows and shrinks, cuts only moving clients, and opens alone again', async () => {
   const world = await meshWorld(['a']);
   assert.equal(world.engines.get('a')!.sessions.values.size, 0);

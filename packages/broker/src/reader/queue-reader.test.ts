@@ -119,6 +119,9 @@ test('a lower bound drops the oldest messages at once, but never the newest', as
 test('a removed reader leaves nothing behind', async () => {
   const { world, reader } = await behind();
   const { broker, engine } = world;
+  engine.isAutomatic = false;
+  broker.publish('a', 'on its way to the disk', { qos: 1 });
+  void world.sync().then(() => Object.assign(engine, { isAutomatic: true }).sync());
   deepEqual(
     [await broker.readers.remove('all'), await broker.readers.remove('all')],
     [true, false],
