@@ -238,8 +238,10 @@ export class Recovery {
 
   /** Loads the wills and starts their delays. Call it after {@link run}. */
   async loadWills(): Promise<void> {
-    const { sessions, clock } = this.#context;
+    const { sessions } = this.#context;
     const wills = await this.#durability.wills.load(this.#publishedWills);
+    const starts: (() => void)[] = [];
+    let importedId = 0;
     const newest = new Map(wills.map(([id, record]) => [clientKey(record), id]));
     for (const [id, record] of wills) {
       const { clientId, dueAtMs, will, origin, storedClient } = record;
@@ -260,17 +262,29 @@ export class Recovery {
       pending.id = id;
       if (storedClient) pending.storedClient = storedClient;
       pending.storedAccount = origin?.account ?? null;
-      if (origin === undefined) pending.record(dueAtMs);
-      const wasConnected = dueAtMs === 0 && isNewest;
-      const { heldWills } = this.#durability;
-      if (wasConnected && heldWills.restore(pending, owner.expirySeconds)) continue;
-      const fullDelayMs = pending.delaySeconds * 1000;
-      const delayMs = dueAtMs === 0 ? fullDelayMs : dueAtMs - clock.steadyMs();
-      if (session === undefined || delayMs <= 0) this.#dueWills.push(pending);
-      else {
-        session.will = pending;
-        if (delayMs < session.expirySeconds * 1000) pending.publishIn(delayMs);
+      if (origin === undefined) {
+        pending.record(dueAtMs);
+        importedId = id;
       }
+      starts.push(() => {
+        const wasConnected = dueAtMs === 0 && isNewest;
+        const { heldWills } = this.#durability;
+        if (!(wasConnected && heldWills.restore(pending, owner.expirySeconds)))
+          this.#startDelay(pending, dueAtMs, session);
+      });
+    }
+    // Until an imported will's record has its id, a crash would hide that the will was published.
+    if (importedId !== 0) await this.#durability.wills.saved(importedId);
+    for (const start of starts) start();
+  }
+
+  #startDelay(will: PendingWill, dueAtMs: number, session: Session | undefined): void {
+    const { clock } = this.#context;
+    const delayMs = dueAtMs === 0 ? will.delaySeconds * 1000 : dueAtMs - clock.steadyMs();
+    if (session === undefined || delayMs <= 0) this.#dueWills.push(will);
+    else {
+      session.will = will;
+      if (delayMs < session.expirySeconds * 1000) will.publishIn(delayMs);
     }
   }
 

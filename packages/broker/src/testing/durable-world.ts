@@ -28,7 +28,7 @@ export async function durableWorld(
   return await worldOf(options, new HandEngine(isAutomatic));
 }
 
-async function worldOf(
+export async function worldOf(
   options: Options,
   engine: HandEngine,
   clock?: TestBroker['clock'],

@@ -2,9 +2,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { PacketType } from '@godwit/protocol';
-import { type DurableWorld, durableWorld } from '../../testing/durable-world.ts';
+import { writeWill } from '../../format/will-record.ts';
+import { type DurableWorld, durableWorld, worldOf } from '../../testing/durable-world.ts';
 import { HandEngine } from '../../testing/hand-engine.ts';
-import { arrivedAt, textOf } from '../../testing/test-broker.ts';
+import { arrivedAt, testBroker, textOf } from '../../testing/test-broker.ts';
 import { WillStore } from './will-store.ts';
 
 function sensor(world: DurableWorld, text: string, willDelayInterval = 0) {
@@ -55,6 +56,18 @@ for (const syncs of [0, 1, 2]) {
     assert.deepEqual(await alarms(world), ['gone']);
   });
 }
+
+test('an imported will comes once if the first start crashes before the table of wills is written', async t => {
+  const world = await watchedWorld();
+  const will = { topic: 'alarm', payload: Buffer.from('gone'), qos: 1, retain: false } as const;
+  world.engine.wills.values.set('sensor', writeWill({ clientId: 'sensor', dueAtMs: 0, will }));
+  const first = world.engine.crash();
+  t.mock.method(first.wills, 'put', () => new Promise(() => {}));
+  await testBroker({ engine: first }, world.clock).settle();
+  first.sync();
+  const engine = Object.assign(first.crash(), { isAutomatic: true });
+  assert.deepEqual(await alarms(await worldOf({}, engine, world.clock)), ['gone']);
+});
 
 test('a client that returns right after a crash does not cancel a will without delay', async () => {
   const world = await watchedWorld();
