@@ -14,6 +14,9 @@ export interface RemoteAddress {
 
 const parts = /^([a-z][a-z\d+]*):\/\/(?:([^:/?#]*)(?::([^/?#]*))?@)?([^/?#]*)(.*)$/is;
 
+/** A `/`, `?` or `#` in a password ends the login early, and the rest would be shown as the host. */
+const passwordHint = '; percent-encode special characters in a password';
+
 /** @throws RangeError */
 export function parseRemoteUrl(text: string): RemoteAddress {
   const [, scheme = '', username, password, hosts, rest] = parts.exec(text.trim()) ?? [];
@@ -27,6 +30,7 @@ export function parseRemoteUrl(text: string): RemoteAddress {
       `expected SCHEME://HOST with one of the schemes ${remoteSchemes.join(', ')}`,
     );
   }
+  if (/#.*@/s.test(rest)) throw new RangeError(`the URL has an "@" after a "#"${passwordHint}`);
   const urls = hosts.split(',').map(host => {
     const url = URL.parse(`${scheme}://${host.trim()}${rest}`);
     if (url === null || host.endsWith(':') || (host.trim() === '' && url.protocol !== 'file:')) {
@@ -35,9 +39,7 @@ export function parseRemoteUrl(text: string): RemoteAddress {
       );
     }
     const fault = kind.urlFault?.(url);
-    // A slash or a question mark in a password ends the login early.
-    const hint = rest.includes('@') ? '; percent-encode special characters in a password' : '';
-    if (fault) throw new RangeError(fault + hint);
+    if (fault) throw new RangeError(/@|%40/.test(rest) ? fault + passwordHint : fault);
     return url;
   });
   return { kind, urls, ...urlCredentials({ username, password }, RangeError) };

@@ -1,4 +1,4 @@
-import { equal } from 'node:assert/strict';
+import { equal, throws } from 'node:assert/strict';
 import { test } from 'node:test';
 import { databaseAddress } from './database-address.ts';
 
@@ -8,6 +8,7 @@ const labels = {
   'postgresql://ada@localhost:5433/plant?host=/run/pg': 'postgresql://%2Frun%2Fpg:5433/plant',
   'postgres://ada@%2Frun%2Fpg/plant': 'postgres://%2Frun%2Fpg/plant',
   'postgres:///plant?host=db.example': 'postgres://db.example/plant',
+  'postgres://ada:pw@db/a@b': 'postgres://db/a@b',
   'postgres://db/plant?schema=public': 'postgres://db/plant',
   'postgres://db/plant?schema=iot&name=a': 'postgres://db/plant?name=a&schema=iot',
   'mysql://ada@localhost/plant?socket=/run/my.sock': 'mysql://%2Frun%2Fmy.sock/plant',
@@ -20,3 +21,15 @@ const labels = {
 test('the URLs that hosts hand out name their database', () => {
   for (const [url, label] of Object.entries(labels)) equal(databaseAddress({ url }).label, label);
 });
+
+for (const scheme of ['postgres', 'mysql', 'redis']) {
+  test(`an unencoded password in a URL of ${scheme} is refused, and is not repeated`, () => {
+    for (const password of ['p@zz/y#x', 'p@zz/yx', '12/zz', 'p@zz?yx', 'p@zz#yx', 'zz/yx']) {
+      throws(
+        () => databaseAddress({ url: `${scheme}://ada:${password}@127.0.0.1:1/0` }),
+        ({ message }: Error) => /percent-encode/.test(message) && !/zz|yx/.test(message),
+        password,
+      );
+    }
+  });
+}

@@ -54,7 +54,9 @@ export function checkUrl(url: URL, options: UrlOptions): string | null {
   for (const [name, value] of url.searchParams) {
     if (!Object.hasOwn(options, name)) {
       const names = Object.keys(options).filter(known => !options[known].isReplaced);
-      return `unknown option "${name}"; the options are ${names.join(', ')}`;
+      // Text before an "@" may be the rest of a password.
+      const shown = /@|%40/.test(url.search) ? '' : ` "${name}"`;
+      return `unknown option${shown}; the options are ${names.join(', ')}`;
     }
     if (!options[name].accepts(value)) return `${name} must be ${options[name].expected}`;
   }

@@ -11,11 +11,16 @@ const table: Omit<RemoteKind, 'schemes'> = {
   replaces: place => place.includes('/'),
 };
 
+/** A path with a second address in it is the rest of a password, and no name of a database. */
+function pathFault({ pathname }: URL): string | null {
+  return /@.*[:/]/.test(pathname) ? 'expected only the name of a database after the host' : null;
+}
+
 export const postgresKind: RemoteKind = {
   ...table,
   schemes: ['postgres', 'postgresql'],
   libraries: () => ['pg'],
-  urlFault: url => checkUrl(url, postgresOptions),
+  urlFault: url => pathFault(url) ?? checkUrl(url, postgresOptions),
   openTarget: async (...args) =>
     (await needing(['pg'], import('./postgres-target.ts'))).openPostgresTarget(...args),
 };
@@ -26,7 +31,7 @@ export const mysqlKind: RemoteKind = {
   libraries: () => ['mysql2'],
   urlFault: url =>
     url.pathname.length > 1
-      ? checkUrl(url, mysqlOptions)
+      ? (pathFault(url) ?? checkUrl(url, mysqlOptions))
       : 'expected a database, as in mysql://HOST/DATABASE',
   openTarget: async (...args) =>
     (await needing(['mysql2'], import('./mysql-target.ts'))).openMysqlTarget(...args),
