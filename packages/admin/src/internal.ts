@@ -17,6 +17,7 @@ export type {
 } from './routes/api-contract.ts';
 export { chartSeries, type SeriesName, seriesNames } from './stats/chart-series.ts';
 export { causeCourse, causeText, eventText, lostCauseText } from './wording/cause-text.ts';
+export { longestBan } from './wording/client-ban.ts';
 export {
   alarmCourse,
   lostAdvice,

@@ -183,7 +183,7 @@ test('a device whose name is taken stays in its tenant, and its page explains it
   skip,
 }, async () => {
   await using site = new Site();
-  const toml = `${tenants}[admin]\nrequestsPerSecondMax = 1000`;
+  const toml = `${tenants}[presence]\n[admin]\nrequestsPerSecondMax = 1000`;
   const { visitor, page, see, follow, runProgram } = await visit(site, toml);
   const password = 'p'.repeat(22);
   const addUser = (name: string, tenant: string) =>
@@ -193,6 +193,11 @@ test('a device whose name is taken stays in its tenant, and its page explains it
   const west = await site.connect('gateway', { username: 'gateway', password });
   const pump = await site.connect('pump', { username: 'old', password });
 
+  await visitor.goTo('/connect?name=new');
+  await field(page, 'Tenant').fill(' ');
+  equal(await page.locator('input:invalid').count(), 1);
+  await visitor.goTo('/connect?name=old&tenant=tenants/up/');
+  await see('The user old exists already');
   await visitor.goTo('/connect?name=gateway');
   await see('is taken in a tenant. Enter the tenant');
   await field(page, 'Tenant').fill('a/b');
@@ -231,7 +236,8 @@ test('a device whose name is taken stays in its tenant, and its page explains it
   await pump.endAsync();
   await visitor.goTo('/clients?search=pum');
   await follow('pump');
-  await see('no session');
+  await see('no message is kept for it · user old · tenant tenants/up/');
+  match((await page.getByText('Program and password').getAttribute('href'))!, /user=old/);
   await page.getByRole('link', { name: 'Limit', exact: true }).waitFor();
   await follow('Ban');
   equal(await page.getByLabel('Applies in').inputValue(), 'tenants/up/');
@@ -239,6 +245,7 @@ test('a device whose name is taken stays in its tenant, and its page explains it
   await site.api('/api/v1/bans', 'POST', ban);
   await visitor.goTo('/client?id=pump&tenant=tenants/up/');
   await see(/^banned until .*\d/);
+  match(await site.ctl('diagnose', 'pump', '--mount-point', 'tenants/up/'), /Banned until .*"old"/);
   deepEqual(await visitor.barriers(), []);
 
   await rejects(site.connect('gateway', { username: 'stranger', password }));

@@ -51,6 +51,11 @@ const offline = (sinceMs: number | null) => ({
 
 test('reports on a topic, a client and a user say what the API knows', async t => {
   const online = { connection: { connectedSeconds: 60, remoteAddress: '::1' } };
+  const ban = (value: string, expiresAtMs: number | null) => ({
+    kind: 'clientId',
+    value,
+    expiresAtMs,
+  });
   const departed = { items: [{ count: 7, latest: [{ atMs: 0, reason: 'taken_over' }] }] };
   for (const [name, answers, expected] of [
     ['topic', {}, /^Nothing is retained.\n\nNobody subscribes/],
@@ -73,6 +78,12 @@ test('reports on a topic, a client and a user say what the API knows', async t =
       },
       /a \(suspended\)/,
     ],
+    [
+      'diagnose',
+      { '/bans': { items: [ban('pump-2', null), ban('pump', 1000), ban('pump', 2000)] } },
+      /\nBanned until 1970-01-01T00:00:02.000Z, by the clientId "pump"\.\n$/,
+    ],
+    ['diagnose', { ...offline(1000), '/bans': new ApiError(403, 'forbidden') }, /keep_alive/],
     ['offline', offline(1000), /1970-01-01T00:00:01/],
     ['recheck', { '/users/pump/recheck': { clients: 0, pending: 0 } }, /^No connected client/],
     ['recheck', { '/users/pump/recheck': { clients: 3, pending: 1 } }, /2 of 3. The others keep/],
@@ -86,6 +97,11 @@ test('reports on a topic, a client and a user say what the API knows', async t =
 
 test('a report fails for an unknown client, and for a request that the API refuses', async t => {
   await assert.rejects(ctl(t, 'diagnose', offline(null)), /"pump" has no session/);
+  const elsewhere = { kind: 'clientId', value: 'pump', expiresAtMs: null, mountPoint: 'south/' };
+  await assert.rejects(
+    ctl(t, 'diagnose', { '/bans': { items: [elsewhere] } }, { mountPoint: 'north' }),
+    /behind the mount point "north" \("godwit ctl tenants"/,
+  );
   await assert.rejects(
     ctl(t, 'topic', { '/retained/message': new ApiError(403, 'forbidden') }),
     /forbidden/,

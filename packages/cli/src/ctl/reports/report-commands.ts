@@ -3,11 +3,11 @@
 import {
   type ApiAnswer,
   type ApiItem,
-  type ApiQuery,
+  longestBan,
   offlineDeliveryText,
   willWithdrawnText,
 } from '@godwit/admin/internal';
-import type { RefusalEntry } from '@godwit/broker';
+import type { Ban, RefusalEntry } from '@godwit/broker';
 import type { ClientDepartures } from '@godwit/broker/internal';
 import { type AdminClient, ApiError, nullIfMissing } from '../admin-client.ts';
 import {
@@ -43,22 +43,20 @@ function refusalSection({ items }: Items<RefusalEntry>): string {
   return items.length === 0 ? '' : `Refusals:\n${items.map(refusalText).join('\n')}`;
 }
 
-/** After a restart of the broker, only a client's presence record still has an ordinary departure. */
-async function departuresOf(
+type Presence = ApiItem<'get /offline-clients'>;
+
+/** The presence record of an offline client, if it has one. */
+async function presenceOf(
   api: AdminClient,
   { clientId, mountPoint }: { clientId: string; mountPoint?: string },
-  isOffline: boolean,
-): Promise<Items<Departures>> {
-  const recent = await api.call('get /departures', { query: { clientId, mountPoint } });
-  if (!isOffline) return recent;
-  const { items } = await api.call('get /offline-clients', {
-    query: {
-      find: clientId,
-      mountPoint,
-      limit: 1000,
-    },
-  });
-  const left = items.find(one => one.clientId === clientId && one.sinceMs !== null);
+): Promise<Presence | undefined> {
+  const query = { find: clientId, mountPoint, limit: 1000 };
+  const { items } = await api.call('get /offline-clients', { query });
+  return items.find(one => one.clientId === clientId && one.sinceMs !== null);
+}
+
+/** After a restart of the broker, only a client's presence record still has an ordinary departure. */
+function withPresence(recent: Items<Departures>, left: Presence | undefined): Items<Departures> {
   if (left === undefined || recent.items.some(one => one.latest[0].atMs >= Number(left.sinceMs)))
     return recent;
   const latest = [{ atMs: left.sinceMs, reason: left.reason, remoteAddress: left.address }];
@@ -80,15 +78,15 @@ function departureSection({ items: lists }: Items<Departures>): string {
   ]);
 }
 
-/** Has no items for a caller who may read no payloads, or from an older broker. */
-function lastMessagesOf(
-  api: AdminClient,
-  query: ApiQuery<'get /last-messages'>,
-): Promise<Items<ApiItem<'get /last-messages'>>> {
-  return api.call('get /last-messages', { query }).catch(error => {
-    if (error instanceof ApiError && [403, 404].includes(error.status)) return { items: [] };
-    throw error;
-  });
+/** Turns the answer to a caller without the right, or from an older broker, into an empty list. */
+function noneIfClosed(error: unknown): Items<never> {
+  if (error instanceof ApiError && [403, 404].includes(error.status)) return { items: [] };
+  throw error;
+}
+
+function banText({ kind, value, expiresAtMs, mountPoint }: Ban): string {
+  const end = expiresAtMs === null ? 'for ever' : `until ${new Date(expiresAtMs).toISOString()}`;
+  return `Banned ${end}, by the ${kind} ${JSON.stringify(value)}${mountPoint ? ` in ${JSON.stringify(mountPoint)}` : ''}.`;
 }
 
 function lastMessageRow(message: ApiItem<'get /last-messages'>): Row {
@@ -170,7 +168,7 @@ export const reportCommands: readonly CtlCommand[] = [
   {
     usage: 'diagnose <clientId>',
     summary:
-      "a client's refusals, takeovers, departures, last messages and subscriptions, connected or not",
+      "a client's ban, refusals, takeovers, departures, last messages and subscriptions, connected or not",
     options: [...paging, tenantOption],
     async run(api, [clientId], values) {
       const params = { clientId };
@@ -179,16 +177,29 @@ export const reportCommands: readonly CtlCommand[] = [
         .call('get /clients/{clientId}', { params, query: tenant })
         .catch(nullIfMissing);
       const refused = await api.call('get /refused', { query: { clientId, ...tenant } });
-      const departures = await departuresOf(api, { clientId, ...tenant }, !session?.connection);
-      const lastMessages = await lastMessagesOf(api, {
-        clientId,
-        mountPoint: session === null ? tenant.mountPoint : (session.mountPoint ?? ''),
-      });
+      const recent = await api.call('get /departures', { query: { clientId, ...tenant } });
+      const left = session?.connection ? undefined : await presenceOf(api, { clientId, ...tenant });
+      const departures = withPresence(recent, left);
+      const mountPoint = session === null ? tenant.mountPoint : (session.mountPoint ?? '');
+      const lastMessages = await api
+        .call('get /last-messages', { query: { clientId, mountPoint } })
+        .catch(noneIfClosed);
+      const last = refused.items.find(one => !one.isTenantUnknown);
+      const username = session?.owner ?? left?.username ?? last?.username;
+      const ban = session?.connection
+        ? null
+        : await longestBan({ clientId, username, address: last?.address }, mountPoint, search =>
+            api.call('get /bans', { query: { search, limit: 1000 } }).catch(noneIfClosed),
+          );
       if (
         session === null &&
+        ban === null &&
         [refused, departures, lastMessages].every(one => one.items.length === 0)
       ) {
-        const fault = `the client ${JSON.stringify(clientId)} has no session, and no recent refusal or departure`;
+        const where = mountPoint
+          ? ` behind the mount point ${JSON.stringify(mountPoint)} ("godwit ctl tenants" lists them)`
+          : '';
+        const fault = `the client ${JSON.stringify(clientId)} has no session, and no recent refusal or departure${where}`;
         throw new ApiError(
           404,
           `${fault}; for a user or a part of a name, try "godwit ctl refused NAME" or "godwit ctl offline"; an attempt that failed before its login has only an address, and is in "godwit ctl problems"`,
@@ -201,9 +212,11 @@ export const reportCommands: readonly CtlCommand[] = [
         { params, query: queryOf(values) },
         values,
       ).catch(nullIfMissing)) ?? { items: [] };
-      if (values.json) return print({ session, refused, departures, lastMessages, subscriptions });
+      if (values.json)
+        return print({ session, ban, refused, departures, lastMessages, subscriptions });
       report(
         stateText(session),
+        ban === null ? '' : banText(ban),
         refusalSection(refused),
         departureSection(departures),
         section('Last messages', { items: lastMessages.items.map(lastMessageRow) }, [

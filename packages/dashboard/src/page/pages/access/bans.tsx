@@ -83,7 +83,7 @@ export function Bans() {
             load={(offset, limit, signal, cursor) => api.bans({ offset, limit, cursor }, signal)}
             empty={
               <Empty title="Nobody is banned">
-                A ban ends the connections it is for, and refuses new ones as Banned.
+                A ban ends the connections it is for, and refuses new ones.
               </Empty>
             }
           />

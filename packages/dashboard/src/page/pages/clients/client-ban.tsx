@@ -1,4 +1,5 @@
 /** Says in a client's headline that its identifier, or its last user or address, is banned. */
+import { longestBan } from '@godwit/admin/internal';
 import type { ClientRef } from '../../api/answers.ts';
 import { api } from '../../api/api.ts';
 import { fullTime } from '../../format/times.ts';
@@ -10,7 +11,7 @@ import { clientKey } from './client-name.tsx';
 const refreshMs = 5_000;
 
 interface Props extends ClientRef {
-  /** The user of its session. Without a session, its latest refusal names the user. */
+  /** The user of its session or its presence record. Without one, its latest refusal names the user. */
   readonly user: string | null;
 }
 
@@ -22,24 +23,15 @@ async function banOf({ user, ...client }: Props, signal: AbortSignal) {
     username: user ?? last?.username,
     address: last?.address,
   };
-  const lists = await Promise.all(
-    Object.entries(names).map(async ([kind, search]) => {
-      const bans = search ? (await api.bans({ search, limit: 1000 }, signal)).items : [];
-      return bans.filter(ban => ban.kind === kind && ban.value === search);
-    }),
-  );
-  const never = Number.MAX_SAFE_INTEGER;
-  const own = lists
-    .flat()
-    .filter(
-      ({ mountPoint }) =>
-        mountPoint === undefined || mountPoint === (client.mountPoint ?? mountPoint),
-    );
-  return own.sort((a, b) => (b.expiresAtMs ?? never) - (a.expiresAtMs ?? never)).at(0) ?? null;
+  return longestBan(names, client.mountPoint, search => api.bans({ search, limit: 1000 }, signal));
 }
 
 export function ClientBan(client: Props) {
-  const ban = useResource(clientKey(client), signal => banOf(client, signal), refreshMs).data;
+  const ban = useResource(
+    `${clientKey(client)}\0${client.user}`,
+    signal => banOf(client, signal),
+    refreshMs,
+  ).data;
   if (!ban) return null;
   return (
     <>

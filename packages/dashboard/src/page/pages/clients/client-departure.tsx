@@ -31,22 +31,29 @@ export function reasonText(reason: string): string {
   return reasonTexts[reason] ?? reason.replaceAll('_', ' ');
 }
 
+type Departures = ReturnType<typeof useDepartures>;
+
+/** A client's recent departures and its presence record; undefined while they load. */
+export function useDepartures(client: ClientRef) {
+  const load = (signal: AbortSignal) =>
+    Promise.all([
+      api.departures(client, signal),
+      mayRead.peek() ? api.presence(client, signal) : null,
+    ]);
+  return useResource(
+    clientKey(client),
+    async signal => (client.clientId === '' ? undefined : load(signal)),
+    refreshMs,
+  ).data;
+}
+
 interface Props {
-  readonly client: ClientRef;
+  readonly data: Departures;
   /** Null if the session is gone, or is older than this run of the broker. */
   readonly departure: Departure | null;
 }
 
-export function ClientDepartures({ client, departure }: Props) {
-  const { data } = useResource(
-    clientKey(client),
-    signal =>
-      Promise.all([
-        api.departures(client, signal),
-        mayRead.peek() ? api.presence(client, signal) : null,
-      ]),
-    refreshMs,
-  );
+export function ClientDepartures({ data, departure }: Props) {
   if (data === undefined) return null;
   // A client that has moved has departures on several homes.
   const [{ items }, record] = data;

@@ -18,7 +18,7 @@ import { Fold } from '../fold.tsx';
 import { onDemand } from '../on-demand.tsx';
 import { tenantQuery } from '../tenant-choice.tsx';
 import { ClientBan } from './client-ban.tsx';
-import { ClientDepartures } from './client-departure.tsx';
+import { ClientDepartures, useDepartures } from './client-departure.tsx';
 import { ClientMessages } from './client-messages.tsx';
 import { chosenTenant, clientKey, exactTenant, TenantLink, userOf } from './client-name.tsx';
 import { ClientTrace } from './client-trace.tsx';
@@ -39,6 +39,8 @@ export function ClientPage() {
   const client = useResource(clientKey(asked), signal => api.client(asked, signal), refreshMs);
   const { data, error } = client;
   const named = { clientId: id, mountPoint: data ? exactTenant(data) : asked.mountPoint };
+  const departures = useDepartures(named);
+  const user = data ? userOf(data) : departures?.[1]?.username;
   return (
     <>
       <p class="trail">
@@ -50,13 +52,13 @@ export function ClientPage() {
           <Actions named={named} client={data} changed={client.reload} />
         )}
       </header>
-      {data !== undefined && <State named={named} client={data} />}
+      {data !== undefined && <State named={named} client={data} user={user ?? null} />}
       {data?.isConnected && <ClientCounts {...named} />}
       <ClientMessages client={named} session={data} />
       {id !== '' && (
         <>
           <RefusalsOf title="Refusals and disconnects" about={named} />
-          <ClientDepartures client={named} departure={data?.departure ?? null} />
+          <ClientDepartures data={departures} departure={data?.departure ?? null} />
         </>
       )}
       {error !== undefined && (
@@ -90,9 +92,8 @@ interface StateProps {
 }
 
 /** One line that says whether the client is there, and who it is. */
-function State({ named, client }: StateProps) {
+function State({ named, client, user }: StateProps & { readonly user: string | null }) {
   const connection = client?.connection;
-  const user = client && userOf(client);
   return (
     <p class="words">
       {connection ? (
@@ -105,10 +106,10 @@ function State({ named, client }: StateProps) {
         {client === null && ' · no session, so no message is kept for it'}
         {user && ' · user '}
         {user && (mayRead.value ? <a href={linkTo('/user', { name: user })}>{user}</a> : user)}
-        {client?.mountPoint && (
+        {named.mountPoint && (
           <>
             {' · tenant '}
-            <TenantLink mountPoint={client.mountPoint} />
+            <TenantLink mountPoint={named.mountPoint} />
           </>
         )}
         {connection && ` · from ${connection.remoteAddress}`}

@@ -165,7 +165,8 @@ function Topics({ topics, missing = [], hasMoreTopics }: RefusedAnswer) {
 
 async function endOldSession(row: RefusedAnswer): Promise<void> {
   const { clientId, sessionOwner, username } = row;
-  const text = `It belongs to the user ${sessionOwner}. Its subscriptions and waiting messages are lost, and ${username ?? 'the client'} can then use this identifier.`;
+  const isOnline = (await api.client(row).catch(() => null))?.isConnected;
+  const text = `It belongs to the user ${sessionOwner}${isOnline ? ', whose device is online now' : ''}. Its subscriptions and waiting messages are lost, and ${username ?? 'the client'} can then use this identifier.`;
   if (!(await ask(`End the session of ${clientId}?`, text, 'End session'))) return;
   await attempt('The old session has ended', async () => {
     // The row stays in the list after the device has begun its new session.

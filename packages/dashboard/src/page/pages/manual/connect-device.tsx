@@ -144,6 +144,11 @@ function Steps(facts: Facts) {
           <Reach {...listener} host={host} hosts={hosts} />
           {canStore && <TenantCheck mountPoint={mountPoint} attributes={attributes} />}
           {isTaken && <Taken wanted={wanted} {...device} />}
+          {exists && !query.has('user') && (
+            <p class="caution">
+              The user {username} exists already. For another device, choose another name.
+            </p>
+          )}
           {isAdding && <OtherHolder {...device} />}
           {needsLogin && <Login {...device} hasUsers={facts.hasUsers} canStore={canStore} />}
           {!needsLogin && <p>This listener needs no login, so the broker stores no user.</p>}
@@ -313,6 +318,7 @@ function Field({ label, name, usual, isRequired }: FieldProps) {
         value={place.value.query.get(name) ?? ''}
         placeholder={usual}
         required={isRequired}
+        pattern={isRequired ? '.*\\S.*' : '.*'}
         autocapitalize="none"
         spellcheck={false}
         onInput={event =>
