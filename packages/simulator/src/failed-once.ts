@@ -170,4 +170,19 @@ export const failedOnce: readonly FailedOnce[] = [
       'delayed-syncs',
     ],
   },
+  // A job went back and forth for ever between its group and a worker that had left another group.
+  {
+    seed: 662_271_050,
+    steps: 80,
+    switches: [
+      'delays',
+      'mount-points',
+      'rights',
+      'subscribers',
+      'flows',
+      'workers',
+      'delayed-syncs',
+      'every-home',
+    ],
+  },
 ];

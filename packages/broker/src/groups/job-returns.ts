@@ -59,8 +59,12 @@ export class JobReturns {
 
   async #run(session: Session, returnsAll = false): Promise<void> {
     this.#busy.set(session, () => {});
-    // The engine itself reports a failed read.
-    while ((await this.#step(session).catch(() => 0)) > 0) {
+    // The group may give returned messages to this session again, so they must not prolong the run.
+    for (let left = session.queue.length + session.inflightMessages; left > 0; ) {
+      // The engine itself reports a failed read.
+      const count = await this.#step(session).catch(() => 0);
+      if (count === 0) break;
+      left -= count;
       await new Promise<void>(next => this.#context.clock.defer(next));
       if (!returnsAll && !this.#mustReturn(session)) break;
     }
