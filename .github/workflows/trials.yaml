@@ -43,6 +43,7 @@ jobs:
           - bench -- hostile
           - bench -- soak
           - bench -- house-day
+          - bench -- solar-bridge
     runs-on: ubuntu-latest
     timeout-minutes: 240
     container:

@@ -23,7 +23,7 @@ const linesMax: Readonly<Record<string, number>> = {
   protocol: 4_050,
   runtime: 1_350,
   server: 29_400,
-  simulator: 7_100,
+  simulator: 7_200,
   storage: 900,
   'storage-local': 9_800,
   telemetry: 300,

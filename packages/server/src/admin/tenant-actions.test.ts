@@ -193,6 +193,15 @@ const routes: Record<string, (pair: Pair) => Promise<void>> = {
     await backlog(pair, true);
     deepEqual(tenantsOf(await get(`/departures?clientId=${pair.id}&${pair.query}`)), [north]);
   },
+  async 'get /last-messages'({ id, own, query }) {
+    await publish(await join('south', id), 'of south');
+    await publish(own, 'of north');
+    const { items } = await get(`/last-messages?clientId=${id}&${query}`);
+    deepEqual(
+      items.map((one: Json) => [one.mountPoint, atob(one.previewBase64)]),
+      [[north, 'of north']],
+    );
+  },
   async 'get /traffic'({ id, query }) {
     deepEqual(tenantsOf(await get(`/traffic?clientId=${id}&${query}`)), [north]);
   },
