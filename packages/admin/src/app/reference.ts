@@ -25,7 +25,7 @@ These commands publish a retained message with MQTT 5 properties, read it, remov
 $ curl -s http://127.0.0.1:9090/api/v1/messages --json '{"topic": "pump/set", "payload": "on", "qos": 1, "retain": true, "properties": {"responseTopic": "pump/reply", "userProperties": [["by", "anna"]]}}'
 {"isWanted":false}
 $ curl -s 'http://127.0.0.1:9090/api/v1/retained/message?topic=pump/set'
-{"topic":"pump/set",…"payloadBase64":"b24="}
+{"topic":"pump/set",…"payloadBase64":"b24=","userProperties":[["by","anna"]]}
 $ curl -s -X DELETE 'http://127.0.0.1:9090/api/v1/retained?filter=pump/%23'
 {"removed":1}
 $ curl -s http://127.0.0.1:9090/api/v1/clients/pump
