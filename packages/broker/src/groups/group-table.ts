@@ -224,8 +224,9 @@ export class GroupTable {
   #requeue(message: Message, memberFilter: string, from: Session): boolean {
     const { router, clock } = this.#context;
     const filter = subscribedFilterOf(memberFilter);
-    const isMember = [filter, formerFilterOf(filter)].some(one => from.subscriptions.get(one));
-    if (!isMember && from.withdrawn.has(filter)) {
+    const filters = [filter, formerFilterOf(filter)];
+    const isMember = filters.some(one => from.subscriptions.get(one));
+    if (!isMember && filters.some(one => from.withdrawn.has(one))) {
       router.redeliver(message, filter, from, clock.steadyMs());
       return true;
     }

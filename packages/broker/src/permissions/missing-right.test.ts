@@ -347,3 +347,41 @@ test('a suspended worker that unsubscribes has no claim to the backlog', async (
   shop.world.brokers.get('a')!.endSession(shop.world.keyOn('a', 'other'));
   deepEqual(await shop.work(worker), []);
 });
+
+async function unsubscribe(client: RawClient, filter: string, shop: Workshop): Promise<void> {
+  client.send({ type: PacketType.unsubscribe, packetId: 9, filters: [filter] });
+  await shop.hold(client, 1);
+}
+
+for (const filter of ['jobs/#', jobsFilter])
+  test(`a suspension of ${filter} that has ended costs no message after an UNSUBSCRIBE`, async () => {
+    const { shop, set, dropped } = await open({ sharedStrategy: 'balanced' });
+    const client = await shop.connect('w', 'a');
+    for (const one of [filter, 'free']) await subscribe(client, one, { qos: 2 });
+    await shop.send(2, { qos: 2 });
+    equal((await shop.hold(client, 1)).length, 2);
+    await set({ maySubscribe: false });
+    await set(right);
+    await unsubscribe(client, filter, shop);
+    await set({ other: false });
+    await set({ other: true });
+    deepEqual([await shop.work(await shop.connect('w', 'a'), 1), dropped()], [numbers(2), 0]);
+  });
+
+for (const waits of [true, false])
+  test(`a former member whose right is ${waits ? 'suspended' : 'revoked'} gets no job again`, async () => {
+    const { shop, set } = await open({ sharedStrategy: 'balanced' });
+    const client = await shop.connect('w', 'a');
+    await subscribe(client, jobsFilter, { qos: 1 });
+    await shop.send(2);
+    equal((await shop.hold(client, 1)).length, 2);
+    await unsubscribe(client, jobsFilter, shop);
+    await set({ maySubscribe: false, waits });
+    (await shop.connect('w', 'a')).stream.destroy();
+    await shop.world.clock.advance(40_000);
+    await set(waits ? {} : right);
+    const next = await shop.connect('w', 'a');
+    deepEqual(await shop.hold(next, 5), []);
+    await set(right);
+    deepEqual(await shop.work(next, 5), waits ? numbers(2) : []);
+  });

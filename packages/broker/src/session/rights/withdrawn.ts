@@ -3,6 +3,7 @@
  * subscription of the session matches them too.
  */
 import { FilterTree, parseTopicFilter } from '@godwit/protocol';
+import { subscribedFilterOf } from '../../routing/former-filter.ts';
 import { isFeedTopic } from '../../routing/reserved-topic.ts';
 import type { SubscriptionSet } from '../subscription-set.ts';
 
@@ -14,7 +15,8 @@ export class Withdrawn {
   readonly filters: Set<string>;
   readonly #subscriptions: SubscriptionSet;
   readonly #hashSeed: number;
-  readonly #gone: FilterTree<string>;
+  /** The topics of {@link filters}, built on first use. */
+  #gone: FilterTree<string> | null = null;
   /** The session's remaining filters, built on first use. UNSUBSCRIBE does not remove any. */
   #kept: FilterTree<string> | null;
   /** The filters that are only suspended, built on first use. */
@@ -28,31 +30,33 @@ export class Withdrawn {
     this.filters = new Set();
     this.#subscriptions = subscriptions;
     this.#hashSeed = hashSeed;
-    this.#gone = new FilterTree(hashSeed);
     this.#kept = null;
   }
 
   /** Adds a filter that the session has just lost. */
   add(filter: string): void {
     this.filters.add(filter);
-    put(this.#gone, filter);
-    if (isFeedTopic(filter)) put(this.#gone, fedTopics(filter));
+    if (this.#gone !== null) put(this.#gone, filter);
     this.#kept = null;
     this.#suspended = null;
   }
 
   /** The session has subscribed to `filter`. */
   subscribed(filter: string): void {
-    this.filters.delete(filter);
-    if (this.#kept !== null) keep(this.#kept, filter);
+    if (this.filters.delete(filter)) this.#gone = null;
+    if (this.#kept !== null) put(this.#kept, filter);
   }
 
   allows(topic: string): boolean {
+    if (this.#gone === null) {
+      this.#gone = new FilterTree(this.#hashSeed);
+      for (const filter of this.filters) put(this.#gone, filter);
+    }
     if (!isMatched(this.#gone, topic)) return true;
     if (this.#kept === null) {
       this.#kept = new FilterTree(this.#hashSeed);
       for (const { filter, isSuspended } of this.#subscriptions.values())
-        if (!isSuspended) keep(this.#kept, filter);
+        if (!isSuspended) put(this.#kept, filter);
     }
     return isMatched(this.#kept, topic);
   }
@@ -63,7 +67,7 @@ export class Withdrawn {
     if (this.#suspended === null) {
       this.#suspended = new FilterTree(this.#hashSeed);
       for (const filter of this.filters)
-        if (this.#subscriptions.get(filter)?.isSuspended) keep(this.#suspended, filter);
+        if (this.#subscriptions.get(filter)?.isSuspended) put(this.#suspended, filter);
     }
     return !isMatched(this.#suspended, topic);
   }
@@ -79,14 +83,13 @@ function fedTopics(filter: string): string {
   return filter.split('/').slice(2).join('/') || wholeFeed;
 }
 
-function keep(tree: FilterTree<string>, filter: string): void {
-  put(tree, filter);
-  if (isFeedTopic(filter)) put(tree, fedTopics(filter));
-}
-
+/** Adds the topics that a subscription to `filter` brings. */
 function put(tree: FilterTree<string>, filter: string): void {
-  const plain = parseTopicFilter(filter)?.filter ?? filter;
-  tree.set(plain, plain);
+  const own = subscribedFilterOf(filter);
+  for (const one of isFeedTopic(own) ? [own, fedTopics(own)] : [own]) {
+    const plain = parseTopicFilter(one)?.filter ?? one;
+    tree.set(plain, plain);
+  }
 }
 
 function isMatched(tree: FilterTree<string>, topic: string): boolean {
