@@ -115,3 +115,20 @@ test('a worker that has unsubscribed gets no QoS 0 message from a home that lear
   shop.world.endSilence('a', 'b');
   deepEqual(await shop.hold(worker), []);
 });
+
+test('a home that has restarted with an earlier date repeats no job of a stored session', async () => {
+  const world = await meshWorld(['a', 'b']);
+  const stored = await world.lasting(world.keyOn('b', 'stored'));
+  const clean = await world.connected(world.keyOn('b', 'clean'));
+  for (const one of [stored, clean]) await subscribe(one, filter, { qos: 1 });
+  for (const errorMs of [0, -86_400_000]) {
+    world.crash('a');
+    // The home's clock has no stored time to go on from.
+    world.engines.delete('a');
+    world.dateErrorsMs.set('a', errorMs);
+    await world.heal();
+    for (const text of ['1', '2']) world.brokers.get('a')!.publish('jobs', text, { qos: 1 });
+    await world.clock.advance(3000);
+    equal([...(await textsAt(stored)), ...(await textsAt(clean))].length, 2);
+  }
+});

@@ -101,9 +101,11 @@ export class KeptCopies {
     const state = await this.#stateOf(peer);
     if (state === null) return;
     const open = new Set(state.open);
+    // A number that this run has not given out is from an earlier run, whose clock was ahead.
+    const first = state.first !== null && state.first > this.#lastNumber ? 0 : state.first;
     for (const number of [...copies.entries.keys()]) {
       if (number > lastNumber || open.has(number)) continue;
-      if (state.first !== null && number >= state.first) this.#forget(copies, number);
+      if (first !== null && number >= first) this.#forget(copies, number);
       else this.#reassign(copies, number);
     }
   }
