@@ -176,3 +176,26 @@ test('a mark that is written before the reader has an owner keeps the finished r
   const restored = (await run.broker.readers.set('all', { filters })) as QueueReader;
   deepEqual(restored.finishedAtStart, finished);
 });
+
+test('a finished message that a crash has lost does not pass its state on to the next one', async () => {
+  const world = await durableWorld({}, true);
+  const reader = (await world.broker.readers.set('all', { filters })) as QueueReader;
+  for (const text of ['1', '2']) world.broker.publish('a', text, { qos: 1 });
+  await world.sync();
+  // With autosave, a mark may reach the disk before the entries that it names.
+  const done = [
+    [2, 3],
+    [5, 5],
+  ] as const;
+  reader.owner = { arrived: timeMs => timeMs, finished: () => done };
+  reader.progressed();
+  await world.sync();
+  let next = await world.crash();
+  for (const text of ['3', '4']) {
+    await next.broker.readers.set('all', { filters });
+    next.broker.publish('a', text, { qos: 1 });
+    await next.sync();
+    deepEqual((next.broker.readers.get('all') as QueueReader).finishedAtStart, [[2, 2]]);
+    next = await next.crash();
+  }
+});

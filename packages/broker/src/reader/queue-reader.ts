@@ -84,6 +84,8 @@ export class QueueReader implements Reader, Receiver, SessionReader {
   /** The filters that bring new messages. */
   filters: readonly string[] = [];
   readonly leads: ClockLeads;
+  /** The ranges that {@link ReaderOwner.finished} gave last in the previous run. */
+  readonly finishedAtStart: OutboundProgress['done'];
   /** The time of the last offered message. The clock's lead is read only when this changes. */
   #offeredAtMs = 0;
   readonly #parts: QueueReaderParts;
@@ -132,6 +134,7 @@ export class QueueReader implements Reader, Receiver, SessionReader {
     );
     queue.nextNumber = this.#lastNumber + 1;
     this.#storedUpTo = this.#lastNumber;
+    this.finishedAtStart = finishedUpTo(durable.restoredMark, this.#lastNumber);
     queue.waiting.forEach((number, at, _, size) => {
       this.#held.push(number, at, size, durable.restoredTimesMs?.get(number));
     });
@@ -194,12 +197,6 @@ export class QueueReader implements Reader, Receiver, SessionReader {
 
   get canWait(): boolean {
     return this.#isSaving || this.owner?.canWait === true;
-  }
-
-  /** The ranges that {@link ReaderOwner.finished} gave last in the previous run. */
-  get finishedAtStart(): OutboundProgress['done'] {
-    const mark = this.#parts.durable.restoredMark;
-    return mark !== undefined && mark.sentUpTo === mark.doneUpTo ? mark.done : [];
   }
 
   get #bytes(): number {
@@ -565,4 +562,15 @@ export class QueueReader implements Reader, Receiver, SessionReader {
     this.#change?.resolve();
     this.#change = null;
   }
+}
+
+/** With autosave, a mark may name messages that a crash has lost. New messages get their numbers. */
+function finishedUpTo(
+  mark: OutboundProgress | undefined,
+  lastNumber: number,
+): OutboundProgress['done'] {
+  if (mark === undefined || mark.sentUpTo !== mark.doneUpTo) return [];
+  return mark.done
+    .filter(([first]) => first <= lastNumber)
+    .map(([first, last]) => [first, Math.min(last, lastNumber)]);
 }
