@@ -178,6 +178,23 @@ test('a stored backlog is delivered after a change to another strategy', async (
   deepEqual(await shop.work(await shop.connect('away', 'a')), numbers(12));
 });
 
+test('a worker that left under another strategy keeps its claim to the jobs that it returns', async () => {
+  const shop = await Workshop.open({ sharedStrategy: 'round-robin' });
+  const old = await shop.worker('old', 'a');
+  // Only the worker of some group returns jobs.
+  await subscribe(old, '$share/second/mail', { qos: 1 });
+  await shop.send(6);
+  await shop.leave(old);
+  shop.sync();
+  shop.options.sharedStrategy = 'balanced';
+  await shop.restart();
+  const back = await shop.connect('old', 'a');
+  const next = await shop.worker('new', 'a', inMemory);
+  await shop.hold(next, 5);
+  next.stream.destroy();
+  deepEqual(await shop.work(back, 8), numbers(6));
+});
+
 test('an export has the waiting and the lent messages', async () => {
   const shop = await withBacklog();
   const worker = await shop.worker('worker', 'a', inMemory);
