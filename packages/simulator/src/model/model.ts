@@ -150,6 +150,8 @@ export class Model implements ConnectionModelEvents {
     const hadNoRoom = this.#isTroubled || this.#troubleEndedMs + settledMs > session.startedMs;
     const isNew = this.ledger.wallMs() - session.startedMs < settledMs;
     if (hadNoRoom && isNew && session.isDurable && !session.isOnRecord) client.isVague = true;
+    const sizeMax = connection.connect?.properties?.maximumPacketSize;
+    if (sizeMax !== undefined) session.pastSizeLimits.push({ sizeMax, until: this.ledger.now });
     this.#over(client, connection);
   }
 
@@ -362,6 +364,9 @@ export class Model implements ConnectionModelEvents {
     if (session.startedAt >= message.firstIn || session.endedAt !== never) return;
     const sizeMax = connection?.connect?.properties?.maximumPacketSize ?? never;
     if (message.sizeMax > (isAgain ? session.sizeLeast : sizeMax)) return;
+    // With autosave, a message goes out before its publisher is answered.
+    const met = this.ledger.autosaveMs > 0 ? session.pastSizeLimits : [];
+    if (met.some(one => one.until >= message.firstIn && message.sizeMax > one.sizeMax)) return;
     const { isSure, qosMin, shares } = session.entitlement(message, keptAt);
     // With a shared subscription too, the model cannot tell which copy the session got.
     if (isSure && shares === 0 && qosMin > 0) session.due.add(message);

@@ -53,6 +53,8 @@ export class SessionModel {
   isVague: boolean;
   /** The lowest Maximum Packet Size of its connections, infinite where none had one. */
   sizeLeast: number;
+  /** The Maximum Packet Size of each closed connection that had one, and the event of its end. */
+  readonly pastSizeLimits: { sizeMax: number; until: number }[] = [];
   /** The Session Expiry Interval. */
   expirySeconds: number;
   /** Earliest and latest end of the session if the client stays away; infinite while connected. */
