@@ -56,8 +56,12 @@ export class ConnectionModel implements EdgeObserver {
   connectAt: number;
   connectMs: number;
   session: SessionModel | null;
-  /** The DISCONNECT that the client sent, if any. */
-  goodbye: { reasonCode: number; expirySeconds: number | undefined } | null;
+  /** The DISCONNECT that the client sent, if any. It is late if it came after a takeover. */
+  goodbye: {
+    readonly isLate: boolean;
+    reasonCode: number;
+    expirySeconds: number | undefined;
+  } | null;
   isClosed: boolean;
   /** How long the output had been blocked at the close. A DISCONNECT may have waited in it. */
   blockedMs = 0;
@@ -128,7 +132,11 @@ export class ConnectionModel implements EdgeObserver {
       this.#releases.set(packet.packetId, (this.#releases.get(packet.packetId) ?? 0) + 1);
     } else if (packet.type === PacketType.disconnect) {
       const { reasonCode, properties } = packet;
-      this.goodbye = { reasonCode, expirySeconds: properties?.sessionExpiryInterval };
+      this.goodbye = {
+        isLate: this.isOutdated,
+        reasonCode,
+        expirySeconds: properties?.sessionExpiryInterval,
+      };
     } else if (packet.type === PacketType.puback)
       this.#outbound!.answered('puback', packet, this.#mayBeHeld);
     else if (packet.type === PacketType.pubrec)

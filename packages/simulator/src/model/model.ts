@@ -320,13 +320,13 @@ export class Model implements ConnectionModelEvents {
     client.connection = null;
     const session = client.session!;
     const nowMs = this.ledger.wallMs();
-    const { goodbye, isOutdated } = connection;
+    const { goodbye } = connection;
     if (goodbye?.expirySeconds !== undefined) session.expirySeconds = goodbye.expirySeconds;
     const { expirySeconds } = session;
     if (expirySeconds !== endless) session.changedMs = nowMs;
     this.ledger.reassignments += 1;
     const will = client.wills.findLast(one => !one.isOver && one.dueMs === never);
-    if (goodbye?.reasonCode === 0 && !isOutdated) will?.discard(nowMs);
+    if (goodbye?.reasonCode === 0 && !goodbye.isLate) will?.discard(nowMs);
     else will?.await(nowMs, expirySeconds);
     if (expirySeconds === 0) this.#end(client, session, nowMs);
     else if (expirySeconds !== endless) {
