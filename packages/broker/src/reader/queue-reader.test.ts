@@ -192,10 +192,10 @@ test('a finished message that a crash has lost does not pass its state on to the
   await world.sync();
   let next = await world.crash();
   for (const text of ['3', '4']) {
-    await next.broker.readers.set('all', { filters });
+    const restored = (await next.broker.readers.set('all', { filters })) as QueueReader;
     next.broker.publish('a', text, { qos: 1 });
     await next.sync();
-    deepEqual((next.broker.readers.get('all') as QueueReader).finishedAtStart, [[2, 2]]);
+    deepEqual(restored.finishedAtStart, [[2, 2]]);
     next = await next.crash();
   }
 });
