@@ -272,6 +272,8 @@ suite('fridges of several customers', {
       await product.ctl('change-user', 'fridge-1', '--attr', 'tenant=south');
       await product.ctl('unretain', 'tenants/north/fridges/fridge-1/#', '--yes');
       await north.getByRole('row', { name: 'fridge-1' }).waitFor({ state: 'hidden' });
+      // The fridge's old session ends only when the fridge has connected again.
+      await south.getByRole('row', { name: 'fridge-1' }).waitFor();
       await leave(product);
       await defrost(south, 'fridge-1');
       deepEqual(await south.locator('td:first-child').allInnerTexts(), ['fridge-1']);
