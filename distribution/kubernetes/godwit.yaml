@@ -6,7 +6,7 @@ metadata:
   labels:
     app.kubernetes.io/name: godwit
     app.kubernetes.io/instance: godwit
-    app.kubernetes.io/version: 0.8.1
+    app.kubernetes.io/version: 0.9.0
     app.kubernetes.io/managed-by: kubectl
 data:
   godwit.toml: |
@@ -24,7 +24,7 @@ metadata:
   labels:
     app.kubernetes.io/name: godwit
     app.kubernetes.io/instance: godwit
-    app.kubernetes.io/version: 0.8.1
+    app.kubernetes.io/version: 0.9.0
     app.kubernetes.io/managed-by: kubectl
   annotations: {}
 spec:
@@ -44,7 +44,7 @@ metadata:
   labels:
     app.kubernetes.io/name: godwit
     app.kubernetes.io/instance: godwit
-    app.kubernetes.io/version: 0.8.1
+    app.kubernetes.io/version: 0.9.0
     app.kubernetes.io/managed-by: kubectl
 spec:
   replicas: 1
@@ -59,7 +59,7 @@ spec:
       labels:
         app.kubernetes.io/name: godwit
         app.kubernetes.io/instance: godwit
-        app.kubernetes.io/version: 0.8.1
+        app.kubernetes.io/version: 0.9.0
         app.kubernetes.io/managed-by: kubectl
       annotations:
         checksum/config: f5b5d40916667d35fc688bf13f430bc57a1d738814fee2a180f4f8d5adaa2fd4
@@ -81,7 +81,7 @@ spec:
       affinity: {}
       containers:
         - name: godwit
-          image: godwit:0.8.1
+          image: godwit:0.9.0
           imagePullPolicy: IfNotPresent
           args:
             - serve
