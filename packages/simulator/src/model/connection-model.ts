@@ -65,6 +65,8 @@ export class ConnectionModel implements EdgeObserver {
   isClosed: boolean;
   /** How long the output had been blocked at the close. A DISCONNECT may have waited in it. */
   blockedMs = 0;
+  /** Whether a packet has come later than the Keep Alive allows. */
+  hasOverslept = false;
   /** Event number and time at which another connection took over; infinite until then. */
   outdatedAt: number;
   outdatedMs: number;
@@ -72,6 +74,7 @@ export class ConnectionModel implements EdgeObserver {
   readonly #events: ConnectionModelEvents;
   #outbound: OutboundCheck | null;
   #hasEnded: boolean;
+  #heardMs = never;
   readonly #publishes: Map<number, Inbound>;
   readonly #releases: Map<number, number>;
   readonly #subscribes: Map<number, [SubscriptionModel, Request][]>;
@@ -118,6 +121,9 @@ export class ConnectionModel implements EdgeObserver {
   received(packet: Packet): void {
     this.#ledger.now += 1;
     this.#note('>', packet);
+    const silenceMs = this.#ledger.wallMs() - this.#heardMs;
+    if (silenceMs >= (this.connect?.keepAlive || never) * 1500) this.hasOverslept = true;
+    this.#heardMs = this.#ledger.wallMs();
     if (packet.type === PacketType.connect) {
       this.connect = packet;
       this.connectAt = this.#ledger.now;

@@ -36,6 +36,11 @@ export class WillModel {
   /** Cancels the will. */
   discard(nowMs: number): void {
     this.message.isOff = true;
+    this.leaveOpen(nowMs);
+  }
+
+  /** Allows the will to be published, without demanding it. */
+  leaveOpen(nowMs: number): void {
     this.isOver = true;
     this.changedMs = nowMs;
   }
