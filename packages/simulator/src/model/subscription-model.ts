@@ -118,7 +118,7 @@ export function entitlement(
   for (const subscription of subscriptions) {
     if (!subscription.matches(topic)) continue;
     const { isShared, isUnsubscribed, filter, goneAt } = subscription;
-    const isHeir = isShared && isUnsubscribed && qos > 0 && inherits?.(filter);
+    const isHeir = isShared && isUnsubscribed && inherits?.(filter);
     // A message that another member cannot take may be reassigned here at any time.
     const from = isHeir ? Math.min(firstIn, goneAt) : firstIn;
     const possible = subscription.during(from, isShared ? never : doneAt);
