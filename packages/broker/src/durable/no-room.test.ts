@@ -1,6 +1,6 @@
 /** A message that found no room at first is not lost when there is room again. */
 import { deepEqual } from 'node:assert/strict';
-import { test } from 'node:test';
+import { type TestContext, test } from 'node:test';
 import { PacketType } from '@godwit/protocol';
 import { EngineError } from '@godwit/storage';
 import { durableWorld } from '../testing/durable-world.ts';
@@ -48,3 +48,52 @@ test('a retained message that the table had refused is saved although the log st
   await clock.advance(7000);
   deepEqual([engine.accepts.held.size, engine.retained.values.size], [0, 1]);
 });
+
+/** A broker whose table of retained messages refuses the topic `refused` at each sync. */
+async function worldWithRefusedValue(t: TestContext) {
+  const world = await durableWorld();
+  const { engine } = world;
+  (await world.lasting({}, 'other')).stream.destroy();
+  const write = engine.retained.put.bind(engine.retained);
+  const put = t.mock.method(engine.retained, 'put', async (key: string, bytes: Uint8Array) => {
+    if (key !== 'refused') return write(key, bytes);
+    await new Promise<void>(resolve => engine.accepts.settle(resolve));
+    throw new EngineError('full', 'by hand');
+  });
+  const syncAll = async () => {
+    for (let i = 0; i < 3; i += 1) await world.sync();
+  };
+  world.broker.publish('refused', 'kept', { qos: 1, retain: true });
+  await syncAll();
+  const valuesAfterCrash = async () => {
+    await syncAll();
+    const client = await (await world.crash()).connected();
+    await subscribe(client, '#');
+    return (await textsAt(client)).sort();
+  };
+  return { ...world, put, syncAll, valuesAfterCrash };
+}
+
+test('a refused retained message survives a crash if another is saved during its retry', async t => {
+  const { broker, engine, sync, valuesAfterCrash } = await worldWithRefusedValue(t);
+  broker.publish('other', 'saved', { qos: 1, retain: true });
+  await sync();
+  engine.accepts.drained();
+  deepEqual(await valuesAfterCrash(), ['kept', 'saved']);
+});
+
+for (const hasRoom of [false, true]) {
+  test(`a refused retained message revives no replaced value (room at last: ${hasRoom})`, async t => {
+    const { broker, engine, put, syncAll, valuesAfterCrash } = await worldWithRefusedValue(t);
+    // The offline session keeps the entry of the first value in the log.
+    broker.publish('other', 'old', { qos: 1, retain: true });
+    for (const text of ['newer', 'newest']) broker.publish('other', text, { retain: true });
+    await syncAll();
+    if (hasRoom) put.mock.restore();
+    engine.accepts.drained();
+    await syncAll();
+    const held = engine.accepts.held.size;
+    deepEqual(await valuesAfterCrash(), ['kept', 'newest']);
+    deepEqual(held, hasRoom ? 1 : 3);
+  });
+}

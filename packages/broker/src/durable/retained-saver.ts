@@ -1,6 +1,9 @@
 /**
  * Copies retained messages from the accept log to the engine's table. A log entry stays until the
  * table has its message. Writes that find the disk full are retried.
+ *
+ * A recovery applies the entries above `savedUpTo` again. That position therefore never passes an
+ * unsaved entry, and each topic's newest entry stays until the position has passed it.
  */
 import type { AcceptLog, Table } from '@godwit/storage';
 import { brokerMark } from '../format/broker-mark.ts';
@@ -30,6 +33,10 @@ export class RetainedSaver extends Deadline {
   #savedUpTo: number;
   /** Topics that the table had no room for, with the entries that hold them. */
   readonly #unsaved: Map<string, number[]>;
+  /** The number of topics that have left `#unsaved` for another try, which has not ended yet. */
+  #retries = 0;
+  /** The newest entry of each topic that was saved while another one was unsaved. */
+  readonly #overtakers = new Map<string, number>();
   /** The entry of each topic that was not durable when it came, until the table has its message. */
   readonly #buffered = new Map<string, HeldEntry>();
 
@@ -62,7 +69,7 @@ export class RetainedSaver extends Deadline {
     if (at > durableUpTo) this.#buffer(topic, at, durableUpTo, written);
     else
       written.then(
-        () => this.#saved(at),
+        () => this.#saved(topic, at),
         () => this.#leave(topic, [at]),
       );
   }
@@ -79,7 +86,7 @@ export class RetainedSaver extends Deadline {
     const end = (isSaved: boolean): void => {
       if (this.#buffered.get(topic) === entry) this.#buffered.delete(topic);
       if (entry.isReplaced) return;
-      if (isSaved) this.#saved(at);
+      if (isSaved) this.#saved(topic, at);
       else this.#leave(topic, [at]);
     };
     written.then(
@@ -92,11 +99,16 @@ export class RetainedSaver extends Deadline {
   retry(): void {
     for (const [topic, ats] of this.#unsaved) {
       this.#unsaved.delete(topic);
+      this.#retries += 1;
       this.write(topic, this.#retained.get(topic) ?? null).then(
         () => {
-          for (const at of ats) this.#saved(at);
+          this.#retries -= 1;
+          for (const at of ats) this.#saved(topic, at);
         },
-        () => this.#leave(topic, ats),
+        () => {
+          this.#retries -= 1;
+          this.#leave(topic, ats);
+        },
       );
     }
   }
@@ -148,11 +160,23 @@ export class RetainedSaver extends Deadline {
     if (this.dueTick === 0) this.#wheel.set(this, retryMs);
   }
 
-  #saved(at: number): void {
-    if (this.#unsaved.size === 0) {
-      this.#savedUpTo = Math.max(this.#savedUpTo, at);
-      this.#log.touch(brokerMark, true);
+  #saved(topic: string, at: number): void {
+    const overtakers = this.#overtakers;
+    if (this.#unsaved.size > 0 || this.#retries > 0) {
+      const other = overtakers.get(topic);
+      overtakers.set(topic, Math.max(at, other ?? 0));
+      if (other !== undefined) this.#log.release(Math.min(at, other));
+      return;
     }
+    this.#pass(at);
+    if (overtakers.size === 0) return;
+    for (const one of overtakers.values()) this.#pass(one);
+    overtakers.clear();
+  }
+
+  #pass(at: number): void {
+    this.#savedUpTo = Math.max(this.#savedUpTo, at);
+    this.#log.touch(brokerMark, true);
     this.#log.release(at);
   }
 }
