@@ -28,6 +28,8 @@ interface Job {
   readonly group: string;
   readonly qos: 1 | 2;
   readonly isLarge: boolean;
+  /** How often the broker had crashed before the job was published. */
+  readonly crashes: number;
   isAcknowledged: boolean;
   isDone: boolean;
   /** The worker that has got the job with QoS 2 before any other got it; null after QoS 1. */
@@ -206,8 +208,9 @@ export class Workers implements Feature {
       const [qos, isLarge] = [random.pick([1, 1, 1, 2] as const), random.chance(0.1)];
       this.#lastNumber += 1;
       const packetId = this.#lastNumber;
-      if (group !== 'settings')
-        this.#jobs.set(packetId, { group, qos, isLarge, isAcknowledged: false, isDone: false });
+      const { crashes } = world.model.ledger;
+      const job = { group, qos, isLarge, crashes, isAcknowledged: false, isDone: false };
+      if (group !== 'settings') this.#jobs.set(packetId, job);
       world.trace.add(`${publisher.kind.clientId} > job ${packetId} for ${group} q${qos}`);
       const payload = Buffer.from(`${packetId}`.padEnd(isLarge ? smallBytes : 0));
       const flags = { qos, retain: false, dup: false };
@@ -229,12 +232,22 @@ export class Workers implements Feature {
     if (job !== undefined) {
       worker.starvedSinceMs = null;
       if (job.owner === undefined) job.owner = packet.qos === 2 ? worker : null;
-      if (job.owner !== null && job.owner !== worker)
+      if (job.owner !== null && job.owner !== worker && !this.#mayBeDoubled(job))
         world.fail(
           `job ${numberOf(packet)} went to ${clientId} after another worker had it with QoS 2`,
         );
     }
     this.#work(worker);
+  }
+
+  /** A job that has waited for a stored worker with QoS 1 may return to its group again after a crash. */
+  #mayBeDoubled({ group, crashes }: Job): boolean {
+    return (
+      this.#plant.world.model.ledger.crashes > crashes &&
+      this.#workers.some(
+        ({ client, groups, qos }) => qos === 1 && client.kind.isStored && groups.includes(group),
+      )
+    );
   }
 
   /** Does the held jobs one after another. */
