@@ -158,7 +158,9 @@ export class OutboundCheck {
       this.#fail(packet, 'not subscribed');
     if (message.isOff) this.#fail(packet, 'a will that is off');
     const copies = qos === 2 ? message.origins.size : message.copies;
-    const fed = feeds.length * (1 + ledger.imports);
+    // A feed that waits for another home outlasts its sent entries, so a crash repeats them.
+    const restarts = ledger.imports + (ledger.transit.hasHops ? ledger.crashes : 0);
+    const fed = feeds.length * (1 + restarts);
     const allowed = lives * copies + fed + repeats + (shares > 0 ? ledger.reassignments : 0);
     if (count > allowed) this.#fail(packet, `sent ${count} times, ${allowed} allowed`);
     if (isFirst && !packet.dup) this.#inTime(packet, message, heldMs);
