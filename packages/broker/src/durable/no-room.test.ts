@@ -97,3 +97,16 @@ for (const hasRoom of [false, true]) {
     deepEqual(held, hasRoom ? 1 : 3);
   });
 }
+
+test('the entries that waited behind a refused retained message are released once', async t => {
+  const { broker, engine, put, syncAll } = await worldWithRefusedValue(t);
+  const release = t.mock.method(engine.accepts, 'release');
+  for (const topic of ['early', 'late']) {
+    broker.publish(topic, 'x', { qos: 1, retain: true });
+    await syncAll();
+    put.mock.restore();
+    engine.accepts.drained();
+    await syncAll();
+  }
+  deepEqual([release.mock.callCount(), engine.accepts.held.size], [3, 0]);
+});
