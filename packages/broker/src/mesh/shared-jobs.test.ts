@@ -1,8 +1,9 @@
 /** Jobs of a shared group whose member has no stored session, when that member's home dies. */
-import { deepEqual, equal } from 'node:assert/strict';
+import { deepEqual, equal, ok } from 'node:assert/strict';
 import { test } from 'node:test';
 import { PacketType, type PublishPacket } from '@godwit/protocol';
 import type { RawClient } from '@godwit/testkit';
+import { GroupBacklog } from '../groups/group-backlog.ts';
 import { numbers, published, textsAt } from '../testing/mesh-clients.ts';
 import { meshWorld } from '../testing/mesh-world.ts';
 import { arrivedAt, publishOf, subscribe, textOf } from '../testing/test-broker.ts';
@@ -131,4 +132,22 @@ test('a home that has restarted with an earlier date repeats no job of a stored 
     await world.clock.advance(3000);
     equal([...(await textsAt(stored)), ...(await textsAt(clean))].length, 2);
   }
+});
+
+test('two homes whose workers have just gone do not pass a job to and fro', async t => {
+  const world = await meshWorld(['a', 'b'], { broker: { sharedStrategy: 'balanced' } });
+  const ids = ['a', 'b'].map(home => world.keyOn(home, 'worker'));
+  const workers = [await world.lasting(ids[0]), await world.lasting(ids[1])];
+  for (const worker of workers) await subscribe(worker, filter);
+  const publisher = await world.connected(world.keyOn('a', 'boss'));
+  await world.clock.advance(1_000);
+  for (const worker of workers) worker.stream.destroy();
+  await world.clock.settle();
+  const arrivals = t.mock.method(GroupBacklog.prototype, 'arrive').mock;
+  equal(await published(publisher, 'jobs', 'only'), 0);
+  await world.clock.settle();
+  ok(arrivals.callCount() <= 2, `${arrivals.callCount()} hops`);
+  const back = await world.lasting(ids[0]);
+  await world.clock.advance(3_000);
+  deepEqual(await textsAt(back), ['only']);
 });

@@ -108,7 +108,10 @@ export class LocalInterest {
   chosen(filter: string, number: number): Member | undefined {
     const member = this.#byNumber.get(number);
     if (member?.filter !== filter || member.position < 0) return undefined;
-    this.#members.get(member)!.load = -1;
+    const state = this.#members.get(member)!;
+    state.load = -1;
+    // Until the next poll, two homes would pass a job to and fro between workers that have gone.
+    if (!member.receiver.isConnected && (state.flags & Flag.connected) !== 0) this.count(member, 1);
     return member;
   }
 
