@@ -232,7 +232,7 @@ export class Workers implements Feature {
     if (job !== undefined) {
       worker.starvedSinceMs = null;
       if (job.owner === undefined) job.owner = packet.qos === 2 ? worker : null;
-      if (job.owner !== null && job.owner !== worker && !this.#mayBeDoubled(job))
+      if (job.owner !== null && job.owner !== worker && !this.#mayComeTwice(job))
         world.fail(
           `job ${numberOf(packet)} went to ${clientId} after another worker had it with QoS 2`,
         );
@@ -240,8 +240,11 @@ export class Workers implements Feature {
     this.#work(worker);
   }
 
-  /** A job that has waited for a stored worker with QoS 1 may return to its group again after a crash. */
-  #mayBeDoubled({ group, crashes }: Job): boolean {
+  /**
+   * Whether a second worker may get this QoS 2 job. A job that is queued for a stored worker with QoS 1
+   * becomes a QoS 1 message, and a crash may repeat those.
+   */
+  #mayComeTwice({ group, crashes }: Job): boolean {
     return (
       this.#plant.world.model.ledger.crashes > crashes &&
       this.#workers.some(

@@ -65,8 +65,8 @@ export class ConnectionModel implements EdgeObserver {
   isClosed: boolean;
   /** How long the output had been blocked at the close. A DISCONNECT may have waited in it. */
   blockedMs = 0;
-  /** Whether a packet has come later than the Keep Alive allows. */
-  hasOverslept = false;
+  /** Whether the client was once silent for longer than its Keep Alive allows. */
+  hasMissedKeepAlive = false;
   /** Event number and time at which another connection took over; infinite until then. */
   outdatedAt: number;
   outdatedMs: number;
@@ -122,7 +122,7 @@ export class ConnectionModel implements EdgeObserver {
     this.#ledger.now += 1;
     this.#note('>', packet);
     const silenceMs = this.#ledger.wallMs() - this.#heardMs;
-    if (silenceMs >= (this.connect?.keepAlive || never) * 1500) this.hasOverslept = true;
+    if (silenceMs >= (this.connect?.keepAlive || never) * 1500) this.hasMissedKeepAlive = true;
     this.#heardMs = this.#ledger.wallMs();
     if (packet.type === PacketType.connect) {
       this.connect = packet;

@@ -328,7 +328,7 @@ export class Model implements ConnectionModelEvents {
     const will = client.wills.findLast(one => !one.isOver && one.dueMs === never);
     if (goodbye?.reasonCode !== 0 || goodbye.isLate) will?.await(nowMs, expirySeconds);
     // The Keep Alive may have ended the connection first, unseen behind its blocked output.
-    else if (connection.hasOverslept && connection.blockedMs > 0) will?.leaveOpen(nowMs);
+    else if (connection.hasMissedKeepAlive && connection.blockedMs > 0) will?.leaveOpen(nowMs);
     else will?.discard(nowMs);
     if (expirySeconds === 0) this.#end(client, session, nowMs);
     else if (expirySeconds !== endless) {
