@@ -292,7 +292,7 @@ export class Durability implements SessionStorage<Session> {
 
   /** Stores or removes a retained message without an entry in the accept log. */
   writeRetained(topic: string, message: Message | null): Promise<void> {
-    return this.#retained.write(topic, message);
+    return this.#retained.replace(topic, message);
   }
 
   /** Removes the records of revoked subscriptions after the session's queue has emptied. */

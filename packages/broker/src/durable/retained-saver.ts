@@ -33,10 +33,12 @@ export class RetainedSaver extends Deadline {
   #savedUpTo: number;
   /** Topics that the table had no room for, with the entries that hold them. */
   readonly #unsaved: Map<string, number[]>;
-  /** The number of topics that have left `#unsaved` for another try, which has not ended yet. */
+  /** How many topics from `#unsaved` are being written again right now. They are not in that map. */
   #retries = 0;
-  /** The newest entry of each topic that was saved while another one was unsaved. */
-  readonly #overtakers = new Map<string, number>();
+  /** Each topic's newest saved entry, held because `savedUpTo` cannot pass an unsaved message. */
+  readonly #savedAhead = new Map<string, number>();
+  /** Callbacks that run once no message is unsaved. */
+  readonly #onAllSaved: (() => void)[] = [];
   /** The entry of each topic that was not durable when it came, until the table has its message. */
   readonly #buffered = new Map<string, HeldEntry>();
 
@@ -50,7 +52,7 @@ export class RetainedSaver extends Deadline {
     this.#savedUpTo = 0;
     this.#unsaved = new Map();
     // A record that a full disk keeps is removed after the next start.
-    retained.onExpired = topic => void this.write(topic, null, true).catch(() => {});
+    retained.onExpired = topic => void this.#write(topic, null, true).catch(() => {});
   }
 
   /**
@@ -65,7 +67,7 @@ export class RetainedSaver extends Deadline {
       return;
     }
     // The entry keeps the message safe, so the table's copy can wait for a shared sync.
-    const written = this.write(topic, message, true);
+    const written = this.#write(topic, message, true);
     if (at > durableUpTo) this.#buffer(topic, at, durableUpTo, written);
     else
       written.then(
@@ -100,7 +102,7 @@ export class RetainedSaver extends Deadline {
     for (const [topic, ats] of this.#unsaved) {
       this.#unsaved.delete(topic);
       this.#retries += 1;
-      this.write(topic, this.#retained.get(topic) ?? null).then(
+      this.#write(topic, this.#retained.get(topic) ?? null).then(
         () => {
           this.#retries -= 1;
           for (const at of ats) this.#saved(topic, at);
@@ -147,8 +149,21 @@ export class RetainedSaver extends Deadline {
     }
   }
 
+  /**
+   * Stores or removes a message that has no log entry. It also waits until `savedUpTo` has passed the
+   * topic's older entries, because a recovery would apply them on top of this change.
+   */
+  async replace(topic: string, message: Message | null): Promise<void> {
+    await this.#write(topic, message);
+    if (this.#hasUnsaved) await new Promise<void>(resolve => this.#onAllSaved.push(resolve));
+  }
+
+  get #hasUnsaved(): boolean {
+    return this.#unsaved.size > 0 || this.#retries > 0;
+  }
+
   /** Writes a topic's message to the table, or removes it. */
-  write(topic: string, message: Message | null, canWait = false): Promise<void> {
+  #write(topic: string, message: Message | null, canWait = false): Promise<void> {
     if (message === null || message.payloadSize === 0) return this.#table.put(topic, null, canWait);
     const length = this.#writer.write(message, [], 0, true, 0, 0);
     releaseSoon(this.#writer, length);
@@ -161,17 +176,19 @@ export class RetainedSaver extends Deadline {
   }
 
   #saved(topic: string, at: number): void {
-    const overtakers = this.#overtakers;
-    if (this.#unsaved.size > 0 || this.#retries > 0) {
-      const other = overtakers.get(topic);
-      overtakers.set(topic, Math.max(at, other ?? 0));
+    const ahead = this.#savedAhead;
+    if (this.#hasUnsaved) {
+      const other = ahead.get(topic);
+      ahead.set(topic, Math.max(at, other ?? 0));
       if (other !== undefined) this.#log.release(Math.min(at, other));
       return;
     }
     this.#pass(at);
-    if (overtakers.size === 0) return;
-    for (const one of overtakers.values()) this.#pass(one);
-    overtakers.clear();
+    if (ahead.size > 0) {
+      for (const one of ahead.values()) this.#pass(one);
+      ahead.clear();
+    }
+    while (this.#onAllSaved.length > 0) this.#onAllSaved.pop()!();
   }
 
   #pass(at: number): void {

@@ -1,12 +1,14 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { PacketType } from '@godwit/protocol';
+import { EngineError } from '@godwit/storage';
 import { RawClient } from '@godwit/testkit';
 import { Broker } from '../broker.ts';
 import { Retained } from '../retained/retained.ts';
 import {
   afterMove,
   firstShareMap,
+  homeOf,
   memoryShareStore,
   plannedMoves,
   setHomes,
@@ -127,6 +129,41 @@ test('one home grows and shrinks, cuts only moving clients, and opens alone agai
   await broker.start();
   assert.equal(broker.metrics.sessions, 30);
 });
+
+for (const refused of ['moving', 'staying'] as const) {
+  for (const next of ['nothing', 'room', 'a move back']) {
+    test(`a crash undoes no move after a refused ${refused} retained message and ${next}`, async t => {
+      const world = await meshWorld(['a']);
+      const grown = await setHomes(memoryShareStore(world.map), ['a', 'b']);
+      const last = plannedMoves(grown).reduce(afterMove, grown);
+      const topicOn = (home: string) => numbers(99).find(key => homeOf(last, key) === home)!;
+      const topics = { moving: topicOn('b'), staying: topicOn('a') };
+      const { retained } = world.engines.get('a')!;
+      const write = retained.put.bind(retained);
+      const put = t.mock.method(retained, 'put', async (key: string, bytes: Uint8Array | null) => {
+        if (key === topics[refused] && bytes !== null) throw new EngineError('full', 'by hand');
+        return write(key, bytes);
+      });
+      const publisher = await world.connected('publisher');
+      for (const name of ['staying', 'moving'] as const)
+        await published(publisher, topics[name], name, { retain: true });
+      await world.resize(['a', 'b']);
+      await published(await world.connected('later'), topics.moving, 'newer', { retain: true });
+      if (next === 'room') put.mock.restore();
+      if (next === 'a move back') await setHomes(world.store, ['a']);
+      await world.clock.advance(next === 'room' ? 6000 : 2000);
+      const { accepts, sessions } = world.engines.get('a')!;
+      const notes = [...sessions.values.keys()].filter(key => key.includes('moving/'));
+      assert.deepEqual([accepts.held.size > 0, notes.length > 0], Array(2).fill(next !== 'room'));
+      world.crash('a');
+      await world.heal();
+      const reader = await world.connected('reader');
+      await subscribe(reader, '#');
+      await world.clock.advance(1000);
+      assert.deepEqual((await textsAt(reader)).sort(), ['newer', 'staying']);
+    });
+  }
+}
 
 test('a home refuses a map that does not fit its data, and deletes nothing', async () => {
   const world = await meshWorld(['a']);
