@@ -151,3 +151,20 @@ test('two homes whose workers have just gone do not pass a job to and fro', asyn
   await world.clock.advance(3_000);
   deepEqual(await textsAt(back), ['only']);
 });
+
+test('a worker on another home that finishes each job at once keeps the least in flight', async () => {
+  const world = await meshWorld(['a', 'b'], { broker: { sharedStrategy: 'least-inflight' } });
+  const [stuck, quick] = [
+    await world.connected(world.keyOn('a', 'stuck')),
+    await world.connected(world.keyOn('b', 'quick')),
+  ];
+  const publisher = await world.connected(world.keyOn('a', 'boss'));
+  await subscribe(stuck, filter);
+  await published(publisher, 'jobs', 'never done');
+  await subscribe(quick, filter);
+  for (const text of numbers(6)) {
+    await world.clock.advance(200);
+    await published(publisher, 'jobs', text);
+    deepEqual(await textsAt(quick), [text]);
+  }
+});
