@@ -33,6 +33,8 @@ export class InboundRate {
   readonly refuses: boolean;
   /** The client has exceeded a rate, so reading must pause. */
   isOver: boolean;
+  /** Whether the latest {@link fill} has demanded a pause for a rate of the client's tenant. */
+  waitsForTenant = false;
   readonly #clock: DatelessClock;
   readonly #settings: readonly number[];
   readonly #messages: TokenBucket | null;
@@ -83,11 +85,6 @@ export class InboundRate {
     this.isOver = this.#isTenantOver;
   }
 
-  /** Whether the client's latest pause is for a rate of its tenant. */
-  get waitsForTenant(): boolean {
-    return this.#resumeAtMs > this.#clock.monotonicMs();
-  }
-
   get #isTenantOver(): boolean {
     return this.#sharedMessages?.isEmpty === true || this.#sharedBytes?.isEmpty === true;
   }
@@ -127,7 +124,8 @@ export class InboundRate {
       this.#tenant!.pauses += 1;
     }
     this.#owesPause = false;
-    return this.#resumeAtMs > nowMs ? Math.ceil(this.#resumeAtMs - nowMs) : 0;
+    this.waitsForTenant = this.#resumeAtMs > nowMs;
+    return this.waitsForTenant ? Math.ceil(this.#resumeAtMs - nowMs) : 0;
   }
 
   /** Counts a PUBLISH. @returns false, without counting, if it must be refused */

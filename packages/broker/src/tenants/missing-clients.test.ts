@@ -3,6 +3,7 @@ import { deepEqual, equal } from 'node:assert/strict';
 import { test } from 'node:test';
 import { PacketType } from '@godwit/protocol';
 import type { RawClient } from '@godwit/testkit';
+import { InboundRate } from '../connection/inbound-rate.ts';
 import { numbers } from '../testing/mesh-clients.ts';
 import { lasting, TenantWorld } from '../testing/tenant-world.ts';
 import { publishOf } from '../testing/test-broker.ts';
@@ -146,3 +147,21 @@ for (const publishRatePolicy of ['delay', 'refuse'] as const) {
     equal(world.first.metrics.publishersPausedTenant, world.first.metrics.publishersPaused);
   });
 }
+
+test("a pause counts as the tenant's also if the process stands still for longer than it", async t => {
+  const world = await TenantWorld.start(1, { publishMessagesPerSecond: 10 });
+  const device = await world.join('a', 'device');
+  const nowMs = world.clock.monotonicMs.bind(world.clock);
+  const { fill } = InboundRate.prototype;
+  let stillMs = 0;
+  t.mock.method(world.clock, 'monotonicMs', () => nowMs() + stillMs);
+  t.mock.method(InboundRate.prototype, 'fill', function (this: InboundRate) {
+    const waitMs = fill.call(this);
+    stillMs += waitMs;
+    return waitMs;
+  });
+  for (const text of numbers(30)) device.send(publishOf('reading', text));
+  await world.clock.settle();
+  const { publishersPaused, publishersPausedTenant } = world.first.metrics;
+  deepEqual([publishersPaused, publishersPausedTenant], [1, 1]);
+});
