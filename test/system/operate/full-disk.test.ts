@@ -62,3 +62,15 @@ listeners = [{ host = "127.0.0.1", port = 0 }]`,
   await until(() => posted.includes('raised storage-not-ready'));
   await until(() => received.some(text => text.includes('the storage is full')));
 });
+
+test('a change of homes on a full disk says that it needs room', async t => {
+  const site = new Site(t);
+  mkdirSync(site.dataDir);
+  const script =
+    'mount -t tmpfs -o size=1m tmpfs "$0" && ! cat /dev/zero > "$0/filler" && exec "$@"';
+  const options = ['-p', '0', '--data-dir', `${site.dataDir}/data`, '--set', 'threads.homes=2'];
+  const command = [process.execPath, launcher, 'serve', ...options];
+  const broker = site.spawn('unshare', ['--mount', 'sh', '-c', script, site.dataDir, ...command]);
+  await until(() => /cannot use the data directory.*\n/.test(broker.output));
+  assert.match(broker.output, /ENOSPC.*threads\.homes = 2 needs free space, so make room/);
+});

@@ -63,6 +63,11 @@ async function shareMapOf(source: LoadedConfig, log: Log): Promise<ShareMap> {
   warnOfMisplacedData(source, log);
   const { divideData } = await import('./divide-data.ts');
   return divideData(source, homes, log).catch(error => {
+    const { message } = error instanceof StorageError ? (error.cause as Error) : error;
+    if (/ENOSPC|EDQUOT/.test(message)) {
+      const advice = `moving the data to threads.homes = ${homes.length} needs free space, so make room and start again`;
+      throw new StorageError(dataDir, new Error(`${message}; ${advice}`, { cause: error }));
+    }
     throw error instanceof StorageError ? error : new StorageError(dataDir, error, isDamage(error));
   });
 }
