@@ -136,6 +136,15 @@ export class RetainedFeed extends Deadline {
     });
   }
 
+  /** Forgets an ended subscription. The feeds that have waited behind it go on in the next turn. */
+  remove(subscription: Subscription): void {
+    const cursor = this.#walks.get(subscription);
+    if (cursor === undefined) return;
+    cursor.complete?.();
+    this.#drop(subscription);
+    if (!this.#isResting) this.#rest(0);
+  }
+
   /** Sends or queues as many messages as the session takes now. */
   advance(): void {
     if (this.#isResting) return;

@@ -254,6 +254,7 @@ export class Session extends Deadline implements SharedReceiver, QueueOwner {
     this.#withdrawn?.unsubscribed();
     this.context.router.remove(subscription);
     this.feeds?.remove(subscription);
+    this.#retained?.remove(subscription);
     this.#count(subscription, -1);
     return true;
   }

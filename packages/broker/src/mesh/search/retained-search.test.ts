@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { PacketType } from '@godwit/protocol';
-import { published, textsAt } from '../../testing/mesh-clients.ts';
+import { numbers, published, textsAt } from '../../testing/mesh-clients.ts';
 import { type MeshWorld, meshWorld } from '../../testing/mesh-world.ts';
 import { publishOf, subscribe } from '../../testing/test-broker.ts';
 
@@ -99,3 +99,20 @@ for (const first of ['b', 'c']) {
     assert.equal(await lastValue(), 'new');
   });
 }
+
+test('an ended subscription closes its search although an earlier feed stands still', async () => {
+  const world = await meshWorld(['a', 'b']);
+  const home = world.brokers.get('a')!;
+  for (const name of numbers(9)) home.publish(`value/${name}`, name, { qos: 1, retain: true });
+  await world.clock.advance(1000);
+  const properties = { receiveMaximum: 1 };
+  const stuck = await world.connected(world.keyOn('a', 'stuck'), { properties });
+  const options = { qos: 1, noLocal: false, retainAsPublished: false, retainHandling: 0 } as const;
+  const subscriptions = ['#', 'value/+'].map(filter => ({ filter, ...options }));
+  stuck.send({ type: PacketType.subscribe, packetId: 1, subscriptions });
+  await world.clock.advance(1000);
+  stuck.send({ type: PacketType.unsubscribe, packetId: 2, filters: ['value/+'] });
+  await world.clock.advance(1000);
+  assert.deepEqual(home.inspector.miscounts(), []);
+  assert.deepEqual((await textsAt(stuck)).sort(), numbers(9));
+});
