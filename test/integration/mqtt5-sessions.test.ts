@@ -201,3 +201,19 @@ test('reason codes of PUBACK and PUBREC', async () => {
     deepEqual(answers, [0, 0x10, 0x87]);
   }
 });
+
+test('retained messages stop at UNSUBSCRIBE, and those of the next filter all come', async () => {
+  await using server = await socketBroker();
+  const topics = (level: string) => Array.from({ length: 500 }, (_, i) => `${level}/${i}`).sort();
+  for (const topic of [...topics('left'), ...topics('kept')])
+    server.broker.publish(topic, 'x', { qos: 1, retain: true });
+  await using client = await mqttJs.open(server.port, { version: 5, receiveMaximum: 1 });
+  await Promise.all([
+    client.subscribe('left/#', { qos: 1 }),
+    client.subscribe('kept/#', { qos: 1 }),
+    client.unsubscribe('left/#'),
+  ]);
+  const came = (await client.take(501)).map(({ topic }) => topic);
+  match(came[0], /^left/);
+  deepEqual(came.slice(1).sort(), topics('kept'));
+});

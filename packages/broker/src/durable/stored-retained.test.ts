@@ -71,6 +71,25 @@ test('on a full disk a repeated SUBSCRIBE succeeds, and its retained messages wa
   assert.deepEqual(await drain(world, client), topics);
 });
 
+test('a feed goes on when the one before it, which waits for the disk, is unsubscribed', async () => {
+  const world = await worldWithRetained();
+  await drain(world, await world.lasting({}, 'r/#'));
+  await world.lasting({}, 'plain');
+  world.broker.publish('plain', 'x', { retain: true });
+  await world.sync();
+  world.engine.setFull(true);
+  await world.lasting({}, 'r/#');
+  const client = await world.lasting({}, 'plain');
+  await client.expectNothing();
+  client.send({ type: PacketType.unsubscribe, packetId: 9, filters: ['r/#'] });
+  await world.sync();
+  const packets = (await arrivedAt(client)).filter(packet => packet.type === publish);
+  assert.deepEqual(
+    packets.map(({ topic }) => topic),
+    ['plain'],
+  );
+});
+
 test("stored retained messages count against their publisher's quota after a restart", async () => {
   const options = { limits: { retainedMessagesMax: 10 }, hooks: { authenticate: () => true } };
   const retain = async (world: DurableWorld, username: string, topic: string): Promise<number> => {
