@@ -104,6 +104,18 @@ suite('retained messages come as the client takes them', () => {
     await client.expectNothing();
   });
 
+  test('an UNSUBSCRIBE of another filter does not disturb them', async () => {
+    const { connected } = brokerWith(1);
+    const client = await connected({ properties: { receiveMaximum: 1 } });
+    await subscribe(client, 'other');
+    await subscribe(client, 'r/#');
+    client.send({ type: PacketType.unsubscribe, packetId: 1, filters: ['other'] });
+    const topics = new Set<string>();
+    await expectRetained(client, 1, topics);
+    await client.expect({ type: unsuback, reasonCodes: [0] });
+    for (let i = 1; i < count; i += 1) await expectRetained(client, 1, topics);
+  });
+
   test('they go on when the client is back, and end with the session', async () => {
     const { connected } = brokerWith(1);
     const properties = { ...session, receiveMaximum: 1 };
