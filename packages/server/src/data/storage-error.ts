@@ -33,3 +33,8 @@ function quoted(path: string): string {
 export function isDamage(error: unknown): boolean {
   return error instanceof Error && 'damagedFile' in error;
 }
+
+/** Whether the file system or the storage engine has found no room. */
+export function isFullDisk(error: Error): boolean {
+  return Object(error).code === 'full' || /ENOSPC|EDQUOT/.test(error.message);
+}

@@ -10,7 +10,7 @@ import type { LoadedConfig } from '../config/config-sources.ts';
 import { doorCount } from '../config/door-count.ts';
 import { isDivided } from '../data/home-folders.ts';
 import { warnOfMisplacedData } from '../data/misplaced-data.ts';
-import { isDamage, StorageError } from '../data/storage-error.ts';
+import { isDamage, isFullDisk, StorageError } from '../data/storage-error.ts';
 import { checkAddresses } from '../listeners/try-listeners.ts';
 import { Log, type LogStream } from '../log/log.ts';
 import { isPreloaded } from '../preloads.ts';
@@ -63,10 +63,10 @@ async function shareMapOf(source: LoadedConfig, log: Log): Promise<ShareMap> {
   warnOfMisplacedData(source, log);
   const { divideData } = await import('./divide-data.ts');
   return divideData(source, homes, log).catch(error => {
-    const { message } = error instanceof StorageError ? (error.cause as Error) : error;
-    if (/ENOSPC|EDQUOT/.test(message)) {
+    const cause: Error = error instanceof StorageError ? (error.cause as Error) : error;
+    if (isFullDisk(cause)) {
       const advice = `moving the data to threads.homes = ${homes.length} needs free space, so make room and start again`;
-      throw new StorageError(dataDir, new Error(`${message}; ${advice}`, { cause: error }));
+      throw new StorageError(dataDir, new Error(`${cause.message}; ${advice}`, { cause: error }));
     }
     throw error instanceof StorageError ? error : new StorageError(dataDir, error, isDamage(error));
   });
