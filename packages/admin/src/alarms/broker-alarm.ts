@@ -47,6 +47,8 @@ const stepForStall =
   'in a cluster, run "godwit cluster status", which names a full network or a sick machine; on a single broker, read the log, and find out what slows its disk';
 const stepForUsers =
   'see "godwit ctl users --expiring", and run "godwit ctl issue-certificate NAME", or revoke a certificate that is out of use';
+const stepForPauses =
+  'find the busiest clients with "godwit ctl traffic", and compare "godwit ctl limits"';
 const stepAtLimit =
   'see who is affected with "godwit ctl refused", and compare "godwit ctl limits"';
 
@@ -187,7 +189,7 @@ const kinds: { readonly [Code in BrokerAlarmCode]: AlarmKind<Code> } = {
     name: null,
     severity: 'warning',
     message: limitHitText,
-    nextStep: stepAtLimit,
+    nextStep: ({ counter }) => (counter === 'publishersPaused' ? stepForPauses : stepAtLimit),
   },
   'load-high': {
     name: 'load',
