@@ -84,6 +84,7 @@ const stories: [string, Partial<typeof usual>, RegExp?][] = [
   ['a repeat to a group', { copies: [2, 1], filter: '$share/g/a' }, /sent 2 times/],
   ['a first copy with too low a QoS', { copies: [1] }, /QoS is 1/],
   ['a repeat to a later subscriber', { copies: [1], subscribedAt: 20 }],
+  ['a repeat to a client that subscribed during the write', { copies: [1], subscribedAt: 11 }],
   ['a repeat of a replaced value', { copies: [1], subscribedAt: 40 }, /not subscribed/],
   ['a repeat to an earlier subscriber', { copies: [1], goneAt: 5 }, /not subscribed/],
   ['a repeat to another filter', { copies: [1], filter: 'b' }, /not subscribed/],

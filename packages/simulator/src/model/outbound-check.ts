@@ -164,7 +164,8 @@ export class OutboundCheck {
     const allowed = lives * copies + fed + repeats + (shares > 0 ? ledger.reassignments : 0);
     if (count > allowed) this.#fail(packet, `sent ${count} times, ${allowed} allowed`);
     if (isFirst && !packet.dup) this.#inTime(packet, message, heldMs);
-    if (retain || feeds.length > 0 || (repeats > 0 && (!isFirst || lives === 0))) return;
+    // Even the first copy may be a repeat, if the subscription could have missed the live one.
+    if (retain || feeds.length > 0 || (repeats > 0 && (!isFirst || !wanted.isSure))) return;
     this.#asWanted(packet, wanted);
     // A copy that its publisher has sent again may be the first that is for this session.
     const isOrdered = isFirst && shares === 0 && !message.isWill && message.copies === 1;
