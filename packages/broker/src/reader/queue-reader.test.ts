@@ -1,7 +1,7 @@
 /** A reader gives each message in order until it is done, from the accept log or from its backlog. */
 import { deepEqual, equal, rejects } from 'node:assert/strict';
 import { test } from 'node:test';
-import { LostChunkError } from '@godwit/storage';
+import { EngineError, LostChunkError } from '@godwit/storage';
 import { readDamagedArchive } from '../archive/archive-reader.ts';
 import { readStreamArchive } from '../archive/stream-archive.ts';
 import { hasExpiringMessage } from '../inspect/has-expiring-message.ts';
@@ -143,6 +143,24 @@ test('wrong options and a full disk refuse a new reader', async () => {
   engine.setFull(true);
   await rejects(broker.readers.set('all', { filters }), { code: 'full' });
 });
+
+for (const step of ['format', 'record']) {
+  test(`a full disk that refuses the ${step} names the new flow, stream or queue`, async () => {
+    const { broker, engine } = await durableWorld({}, true);
+    const refuse = () => Promise.reject(new EngineError('full', 'ENOSPC'));
+    if (step === 'format') Object.assign(engine, { useFormat: refuse });
+    else engine.setFull(true);
+    const wanted = [{ name: 'new', filter: 'a' }];
+    for (const [kind, add] of Object.entries({
+      flow: () => broker.readers.set('new', { filters }),
+      stream: () => broker.streams.configure({ streams: wanted }),
+      queue: () => broker.streams.configure({ queues: wanted }),
+    })) {
+      const message = `the storage has no room for the new ${kind} "new"; make room, or leave it out`;
+      await rejects(add, { code: 'full', message });
+    }
+  });
+}
 
 test('a mark that the log moves during a start keeps the backlog', async t => {
   const { world } = await behind();

@@ -26,6 +26,7 @@ import type { Session } from '../session/session.ts';
 import type { SessionTable } from '../session/session-table.ts';
 import type { SteadyClock } from '../time/steady-clock.ts';
 import { ChunkCache } from './chunk-cache.ts';
+import { noRoomFor, raiseFormatFor } from './no-room.ts';
 import { QueueReader, type ReaderShare } from './queue-reader.ts';
 import type { Reader, ReaderOptions, Readers } from './reader.ts';
 
@@ -170,7 +171,8 @@ export class ReaderTable implements Readers {
     const { sessions, clock } = this.#context;
     const key = `${kind}/${name}`;
     const durability = this.#context.durability!;
-    await durability.engine.useFormat?.(kind === 'flow' ? readersFormat : settingsFormat);
+    const format = kind === 'flow' ? readersFormat : settingsFormat;
+    await raiseFormatFor(kind, name, durability.engine, format);
     const stream = await this.#backlogOf(key);
     // The time tells a stream or queue from an earlier one of the same name.
     const base = kind === 'flow' ? `$${key}` : `$${key}/${clock.calendarMs()}`;
@@ -181,7 +183,7 @@ export class ReaderTable implements Readers {
     }
     const record = await createInternalRecord(this.#context, readerOwner, clientId);
     if (record !== null) return this.#add(key, record.session, stream);
-    throw new EngineError('full', `the reader ${name} could not be stored`);
+    throw noRoomFor(kind, name);
   }
 
   #backlogOf(key: string): Promise<Stream> {

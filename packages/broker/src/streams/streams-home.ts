@@ -7,6 +7,7 @@ import { Serializer, type Timer } from '@godwit/runtime';
 import { settleMarks } from '../durable/settle-marks.ts';
 import { settingsFormat } from '../format/session-record.ts';
 import type { MeshHome } from '../mesh/mesh-home.ts';
+import { raiseFormatFor } from '../reader/no-room.ts';
 import type { ReaderTable } from '../reader/reader-table.ts';
 import { feedPrefixes } from '../routing/reserved-topic.ts';
 import type { TenantTable } from '../tenants/tenant-table.ts';
@@ -135,7 +136,9 @@ export class StreamsHome {
     const streamStore = this.#streamStore;
     if (this.feeds === null) return;
     // Any home may now store a subscription that an older version would misread.
-    if (hasAny(definitions)) await durability!.engine.useFormat?.(settingsFormat);
+    const [stream, queue] = [definitions.streams?.[0], definitions.queues?.[0]];
+    if (stream) await raiseFormatFor('stream', stream.name, durability!.engine, settingsFormat);
+    else if (queue) await raiseFormatFor('queue', queue.name, durability!.engine, settingsFormat);
     if (this.#hasStore) await streamStore.configure(definitions);
     this.feeds.definitions = definitions;
     this.feeds.isInUse = hasAny(definitions);
