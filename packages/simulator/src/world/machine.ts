@@ -45,6 +45,8 @@ export class Machine {
   #life: Life | null = null;
   /** A broker has started on the disk before. */
   #hasData = false;
+  /** The readers of the last process that became ready. They name the flows that the disk knows. */
+  #readers: { readonly names: readonly string[] } | null = null;
 
   constructor(options: MachineOptions) {
     this.#options = options;
@@ -134,14 +136,20 @@ export class Machine {
         this.#hasData = true;
         model.ready(isHomeOf);
       },
-      onReady: () => this.trace('ready'),
+      onReady: () => {
+        this.#readers = life.server.broker.readers;
+        this.trace('ready');
+      },
       onFailure: () => this.#failed(life),
       onRefused: error => {
-        // A failing disk may keep the broker from starting; a full disk only the first time.
+        // A failing disk may keep the broker from starting; a full one only if something is new.
         const { cause, code = (cause as { code?: unknown })?.code } = error as Error & {
           code?: unknown;
         };
-        if (code !== 'io' && (code !== 'full' || this.#hasData)) {
+        const flow = /the new flow "(\w+)"/.exec(`${error}`)?.[1];
+        const isNew =
+          !this.#hasData || (flow !== undefined && !this.#readers?.names.includes(flow));
+        if (code !== 'io' && (code !== 'full' || !isNew)) {
           model.ledger.fail(`did not start: ${error}`);
         }
         this.disk.crash();
