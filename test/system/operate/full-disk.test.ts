@@ -1,13 +1,13 @@
 /** Alarms of a broker whose real file system fills up. It is mounted in a namespace of its own. */
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
-import { mkdirSync } from 'node:fs';
+import { appendFileSync, mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { json } from 'node:stream/consumers';
 import { test } from 'node:test';
 import { until } from '@godwit/testkit';
-import { type Json, launcher, Site } from '../../support/site.ts';
+import { godwit, type Json, launcher, Site } from '../../support/site.ts';
 
 test('an alarm comes before the disk is full, and alarms still arrive when it is', async t => {
   const site = new Site(t);
@@ -74,3 +74,29 @@ test('a change of homes on a full disk says that it needs room', async t => {
   await until(() => /cannot use the data directory.*\n/.test(broker.output));
   assert.match(broker.output, /ENOSPC.*threads\.homes = 2 needs free space, so make room/);
 });
+
+for (const homes of [1, 2]) {
+  test(`a reload names the stream that has no room, and opens a listener (homes: ${homes})`, async t => {
+    const site = new Site(t);
+    const listener = '[[listeners]]\nhost = "127.0.0.1"\nport = 0\n';
+    const top = `storage.dataDir = "@/data"\nthreads.homes = ${homes}\nadmin.port = 0\n`;
+    const config = site.write('godwit.toml', top + listener);
+    mkdirSync(site.dataDir);
+    const script = 'mount -t tmpfs -o size=40m tmpfs "$0" && exec "$@"';
+    const command = [process.execPath, launcher, 'serve', '-c', config];
+    const broker = site.spawn('unshare', ['--mount', 'sh', '-c', script, site.dataDir, ...command]);
+    await until(() => /listening on mqtt/.test(broker.output));
+    const [url] = /http:\/\/[\d.:]+/.exec(broker.output)!;
+    const ctl = (name: string) => godwit(['ctl', name, '--url', url]);
+    const filler = `/proc/${broker.process.pid}/root${site.dataDir}/filler`;
+    assert.throws(() => writeFileSync(filler, Buffer.alloc(41 * 2 ** 20)), { code: 'ENOSPC' });
+    appendFileSync(config, `[[streams]]\nname = "all"\nfilter = "a/#"\n${listener}type = "ws"\n`);
+    const reload = site.spawn(process.execPath, [launcher, 'ctl', 'reload', '--url', url]);
+    await assert.rejects(reload.finish(), /ended \(1\)/);
+    assert.match(reload.output, /^[^\n]*no room for the new stream "all"; make room[^\n]*\n$/);
+    await until(() => /listener opened.*ws:/.test(broker.output));
+    rmSync(filler);
+    await ctl('reload');
+    assert.match(await ctl('streams'), /all +active/);
+  });
+}

@@ -179,7 +179,7 @@ function listeners({ host }: Home): Part {
   return {
     async apply({ after, isReload, issues }) {
       if (!isReload) return;
-      await host.changeListeners(after.listeners);
+      await host.changeListeners(after.listeners, issues);
       // Another program may have taken an address since the reload tried it.
       const message = host.front.faults.get('listeners');
       if (message !== undefined) issues.push({ place: 'listeners', message });

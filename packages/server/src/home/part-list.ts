@@ -1,5 +1,6 @@
 /** Applies the configuration to the parts of a home: at the start, a reload and a stored change. */
 import type { ConfigIssue } from '../config/config-error.ts';
+import { isFullDisk } from '../data/storage-error.ts';
 import type { MergedConfig } from '../settings/merge-settings.ts';
 
 /**
@@ -8,6 +9,8 @@ import type { MergedConfig } from '../settings/merge-settings.ts';
  */
 const stages = ['created', 'opened', 'recovered', 'ready'] as const;
 export type Stage = (typeof stages)[number];
+
+const fullPlace = 'the data directory';
 
 export interface Change {
   /** The configuration that the part was last given; null when the part starts. */
@@ -27,6 +30,11 @@ export interface Part {
   close?(): Promise<void> | void;
 }
 
+/** Whether an issue of a reload is about a full disk. */
+export function lacksRoom({ place }: ConfigIssue): boolean {
+  return place === fullPlace;
+}
+
 export class PartList {
   /** The stage that the start has reached. Parts of later stages are skipped. */
   stage: Stage = 'created';
@@ -43,8 +51,14 @@ export class PartList {
     for (const part of this.#parts) {
       if (stages.indexOf(part.from ?? 'created') > stages.indexOf(this.stage)) continue;
       const after = latest();
-      await part.apply({ before: this.#applied.get(part) ?? null, after, isReload, issues });
-      this.#applied.set(part, after);
+      try {
+        await part.apply({ before: this.#applied.get(part) ?? null, after, isReload, issues });
+        this.#applied.set(part, after);
+      } catch (error) {
+        // A new stream that finds no room must not keep a ban or a listener from being applied.
+        if (!isReload || !isFullDisk(error as Error)) throw error;
+        issues.push({ place: fullPlace, message: (error as Error).message });
+      }
     }
     return issues;
   }

@@ -5,6 +5,7 @@ import type { FlowsOptions } from '@godwit/flows';
 import type { Disk } from '@godwit/storage-local';
 import type { Administered } from '../admin/admin-system.ts';
 import type { ListenerConfig } from '../config/config.ts';
+import type { ConfigIssue } from '../config/config-error.ts';
 import type { NewEngine, StoragePart } from '../data/open-storage.ts';
 import type { FrontEnd } from '../listeners/front-end.ts';
 
@@ -24,8 +25,11 @@ export interface ServerHost {
   /** Resolves when the host gives the home up. A start that waits for the first home then fails. */
   readonly givenUp?: Promise<unknown>;
   readonly standIns?: StandIns;
-  /** Called when the home has reloaded the configuration. */
-  changeListeners(wanted: readonly ListenerConfig[]): Promise<void>;
+  /**
+   * Called when the home has reloaded the configuration.
+   * @param issues takes the problems that fail the reload, but have not stopped it
+   */
+  changeListeners(wanted: readonly ListenerConfig[], issues: ConfigIssue[]): Promise<void>;
 }
 
 /** Replaces the parts of a home that need real time or threads, so that it can run in a simulation. */

@@ -1,6 +1,7 @@
 /** All homes of a process. The first runs on the main thread, each other on a thread of its own. */
 import type { Link } from '@godwit/transport/link';
 import { detachSocket } from '@godwit/transport-linux';
+import type { ConfigIssue } from '../config/config-error.ts';
 import type { LoadedConfig } from '../config/config-sources.ts';
 import type { HomeServer } from '../home/home-server.ts';
 import { PeekedStream } from '../listeners/peeked-stream.ts';
@@ -61,10 +62,14 @@ export class HomeThreads {
     return [this.#first.pipeForClients(), ...(await Promise.all(others))];
   }
 
-  /** Applies the configuration that the first home has reloaded in all others. */
-  async configure({ config, places, mosquitto }: LoadedConfig): Promise<void> {
+  /**
+   * Applies the configuration that the first home has reloaded in all others.
+   * @returns the changes that have found no room
+   */
+  async configure({ config, places, mosquitto }: LoadedConfig): Promise<ConfigIssue[]> {
     const settings = { config, places, mosquitto };
-    await Promise.all(this.#threads.map(thread => thread.call('configure', settings)));
+    const answers = this.#threads.map(thread => thread.call('configure', settings));
+    return (await Promise.all(answers)).flat();
   }
 
   async close(): Promise<void> {

@@ -4,7 +4,9 @@ import { parentPort, workerData } from 'node:worker_threads';
 import { systemClock } from '@godwit/runtime';
 import { PortCalls } from '@godwit/runtime/port-calls';
 import { dedicateThread, nativeMissing } from '@godwit/transport-linux';
+import { ConfigError, type ConfigIssue } from '../config/config-error.ts';
 import type { LoadedConfig } from '../config/config-sources.ts';
+import { lacksRoom } from '../home/part-list.ts';
 import { FrontEnd } from '../listeners/front-end.ts';
 import { isPreloaded } from '../preloads.ts';
 import { type HomeParts, HomeThread } from './home-thread.ts';
@@ -26,8 +28,11 @@ export interface HomeOwner extends Pick<HomeParts, 'dial'> {
 export interface HomeWorker
   extends Pick<HomeThread, 'pipeForPeer' | 'pipeForClients' | 'adopt' | 'expectStop' | 'close'> {
   start(): Promise<void>;
-  /** Applies the configuration that the main thread has read. */
-  configure(settings: Settings): Promise<void>;
+  /**
+   * Applies the configuration that the main thread has read.
+   * @returns the changes that have found no room; all others are in force
+   */
+  configure(settings: Settings): Promise<readonly ConfigIssue[]>;
 }
 
 const { number, map, quotaTable, config, places, mosquitto }: HomeData = workerData;
@@ -50,7 +55,13 @@ const worker: HomeWorker = {
   },
   async configure(settings) {
     source = { ...source, ...settings };
-    await home.server!.reread();
+    try {
+      await home.server!.reread();
+      return [];
+    } catch (error) {
+      if (error instanceof ConfigError && error.issues.every(lacksRoom)) return error.issues;
+      throw error;
+    }
   },
   pipeForPeer: () => home.pipeForPeer(),
   pipeForClients: () => home.pipeForClients(),

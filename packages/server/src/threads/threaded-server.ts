@@ -9,7 +9,7 @@ import { newQuotaTable } from '@godwit/storage-local/internal';
 import type { Administered } from '../admin/admin-system.ts';
 import { threadsIssues } from '../config/checks/threads-rules.ts';
 import type { Config, ListenerConfig } from '../config/config.ts';
-import { ConfigError } from '../config/config-error.ts';
+import { ConfigError, type ConfigIssue } from '../config/config-error.ts';
 import type { LoadedConfig } from '../config/config-sources.ts';
 import { suitsDoors } from '../config/door-count.ts';
 import type { HomeServer } from '../home/home-server.ts';
@@ -88,7 +88,7 @@ export class ThreadedServer {
       front,
       map,
       quotaTable: newQuotaTable(map.homes.length),
-      changeListeners: wanted => this.#onReload(wanted),
+      changeListeners: (wanted, issues) => this.#onReload(wanted, issues),
       onCreated: first => this.#administrate(first),
       onFailure: failure.resolve,
       onEvict: () => addCounts({ carriedClientsEvicted: 1 }),
@@ -155,11 +155,12 @@ export class ThreadedServer {
   }
 
   /** The homes come first, because they need a new listener's rules before its first client. */
-  #onReload(listeners: readonly ListenerConfig[]): Promise<void> {
+  #onReload(listeners: readonly ListenerConfig[], issues: ConfigIssue[]): Promise<void> {
     const source = this.#source;
     return this.#listenerChanges.run(async () => {
       if (this.#closing !== null) return;
-      await this.#homes.configure(source);
+      for (const issue of await this.#homes.configure(source))
+        if (!issues.some(({ message }) => message === issue.message)) issues.push(issue);
       this.#doors.configure();
       await this.#front.listeners.change(listeners);
     });

@@ -329,7 +329,7 @@ export class World {
       this.#reloading.add(life);
       void life
         .reload()
-        .catch(error => this.trace.add(`reload failed: ${error.code}`))
+        .catch(error => this.trace.add(`reload failed: ${error.message}`))
         .then(() => this.#reloading.delete(life));
     }
   }
