@@ -4,9 +4,11 @@ import { test } from 'node:test';
 import { EngineError, LostChunkError } from '@godwit/storage';
 import { readDamagedArchive } from '../archive/archive-reader.ts';
 import { readStreamArchive } from '../archive/stream-archive.ts';
+import { settingsFormat } from '../format/session-record.ts';
 import { hasExpiringMessage } from '../inspect/has-expiring-message.ts';
 import { allOf } from '../testing/all-of.ts';
 import { type DurableWorld, durableWorld } from '../testing/durable-world.ts';
+import { meshWorld } from '../testing/mesh-world.ts';
 import { testBroker } from '../testing/test-broker.ts';
 import type { QueueReader } from './queue-reader.ts';
 import type { Reader } from './reader.ts';
@@ -159,6 +161,18 @@ for (const step of ['format', 'record']) {
       const message = `the storage has no room for the new ${kind} "new"; make room, or leave it out`;
       await rejects(add, { code: 'full', message });
     }
+  });
+}
+
+for (const kind of ['streams', 'queues']) {
+  test(`a home that does not keep the ${kind} raises its format for their subscribers`, async () => {
+    const world = await meshWorld(['0', '1']);
+    const formats: number[] = [];
+    const useFormat = async (format: number) => void formats.push(format);
+    Object.assign(world.engines.get('1')!, { useFormat });
+    const definitions = { [kind]: [{ name: 'all', filter: 'a' }] };
+    await world.brokers.get('1')!.streams.configure(definitions);
+    deepEqual(formats, [settingsFormat]);
   });
 }
 
