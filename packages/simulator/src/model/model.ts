@@ -93,7 +93,8 @@ export class Model implements ConnectionModelEvents {
       client.connection.outdatedMs = nowMs;
       this.#over(client, client.connection);
     }
-    connection.followsWill = client.wills.some(will => !will.isOver);
+    // On a troubled disk, even a will that subscribers have seen may still wait to be stored.
+    connection.followsWill = client.wills.some(will => !will.isOver || this.#isTroubled);
     const before = client.session;
     const existence = this.#existence(client, nowMs);
     const expected = connect.cleanStart ? 'none' : existence;
