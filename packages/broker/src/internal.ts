@@ -34,6 +34,7 @@ export type { ReceiverInfo } from './inspect/receiver-info.ts';
 export { sessionOrders } from './inspect/session-search.ts';
 export { trafficCounters } from './inspect/traffic.ts';
 export { connectionBytes } from './load/memory-budget.ts';
+export { Unwritten } from './load/unwritten.ts';
 export { UnknownServiceError } from './mesh/peers/requests.ts';
 export { showsOrigin } from './message/origin.ts';
 export { Histogram } from './metrics/histogram.ts';

@@ -195,6 +195,10 @@ export class GroupBacklog implements Backlog {
     return true;
   }
 
+  get isSpilling(): boolean {
+    return this.#inMemory.queue.holder.isSpilling === true;
+  }
+
   hasRoomFor(size: number): boolean {
     return this.keepsMessages && this.#dealerOfNew?.queue.holder.hasRoomFor(size) === true;
   }

@@ -1,9 +1,11 @@
 /** Counts the messages that wait in memory for the disk, so that publishers cannot outrun it. */
 
-/** Publishers pause when more bytes than this wait for the disk, because these delay every later acknowledgement. */
-const pauseBytes = 8 * 1024 * 1024;
-
 export class Unwritten {
+  /**
+   * Publishers pause when more bytes than this wait for the disk, because these delay every later
+   * acknowledgement. Only the simulation changes it.
+   */
+  static pauseBytes: number = 8 * 1024 * 1024;
   bytes = 0;
   /** The part of the memory budget for messages that wait for the disk. */
   readonly bytesMax: number;
@@ -15,7 +17,12 @@ export class Unwritten {
 
   /** Whether so many bytes wait for the disk that publishers must pause until {@link room} resolves. */
   get isDiskBehind(): boolean {
-    return this.bytes > Math.min(this.bytesMax, pauseBytes);
+    return this.bytes > Math.min(this.bytesMax, Unwritten.pauseBytes);
+  }
+
+  /** Whether a publisher that cannot pause has run so far ahead that the memory is in danger. */
+  get isDiskFarBehind(): boolean {
+    return this.bytes > 2 * this.bytesMax;
   }
 
   /** Resolves when the disk has written enough for paused publishers to go on. */

@@ -73,6 +73,10 @@ export class LocalReceiver implements BoundedReceiver {
     return this.queue.hasRoomFor(size) && this.queue.hasCommonRoom(size);
   }
 
+  get isSpilling(): boolean {
+    return this.queue.waiting.overflow !== null;
+  }
+
   dropOldest(): boolean {
     return this.queue.waiting.dropOldest();
   }

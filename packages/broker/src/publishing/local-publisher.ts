@@ -87,7 +87,7 @@ export class LocalPublisher {
       this.#context.metrics.messagesDroppedStorageFull += 1;
     },
   ): boolean {
-    const { router, clock, hooks, hookRunner, retained } = this.#context;
+    const { router, clock, hooks, hookRunner, retained, queueGate } = this.#context;
     const given = withoutForgedGap(encodeMessage(init, will?.client.clientId ?? ''));
     const route = router.route(given.bytes, given.topicStart, given.topicEnd);
     const restored = will?.access === null ? will : undefined;
@@ -103,7 +103,10 @@ export class LocalPublisher {
     message.account = retained.accounts.of(will?.account ?? '');
     message.willId = will?.id ?? 0;
     message.isWill = will !== null;
-    if (will === null && isBlocked(this.#context, message, route)) {
+    const isRefused =
+      will === null &&
+      (queueGate.outrunsDisk(message, route) || isBlocked(this.#context, message, route));
+    if (isRefused) {
       this.#context.metrics.messagesDroppedQueueFull += 1;
       return false;
     }

@@ -70,6 +70,18 @@ export class QueueGate {
     return full.length > 0;
   }
 
+  /**
+   * Whether a publisher that cannot wait must be refused, because the disk is far behind and a queue
+   * would write the message there.
+   */
+  outrunsDisk({ qos, publisher }: Message, route: Route): boolean {
+    if (qos === 0 || !this.#memory.unwritten.isDiskFarBehind) return false;
+    return (
+      route.groups.some(({ backlog }) => backlog?.isSpilling) ||
+      allOf(route).some(one => isQueued(one, publisher) && one.receiver.isSpilling)
+    );
+  }
+
   /** Whether {@link rejects} refuses a QoS 1 or 2 message for a lack of memory, and for no policy. */
   lacksMemory(message: Message, route: Route): boolean {
     if (this.isOn || !this.mayLackMemory(message.size)) return false;

@@ -37,6 +37,8 @@ export interface Receiver {
   hasRoomFor?(size: number): boolean;
   /** Whether its queue is short, but other holders have left no memory for a message of this size. */
   isCrowdedOut?(size: number): boolean;
+  /** Its queue lies in memory, and continues on the disk now. */
+  readonly isSpilling?: boolean;
   /** Called when a publisher is refused because {@link hasRoomFor} returned false. */
   reportFullQueue?(): void;
   /** Called after a QoS 1 or 2 will was offered, so that later QoS 0 does not overtake it. */

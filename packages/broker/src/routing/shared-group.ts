@@ -25,6 +25,8 @@ type Rank = (typeof Rank)[keyof typeof Rank];
 export interface Backlog {
   /** The group needs a stored queue on this home, and has none yet. */
   readonly lacksStore: boolean;
+  /** See `Receiver.isSpilling`. */
+  readonly isSpilling: boolean;
   hasRoomFor(size: number): boolean;
   /** Whether a waiting message may be for this member. */
   hasJobFor(member: Member): boolean;

@@ -372,6 +372,10 @@ export class Session extends Deadline implements SharedReceiver, QueueOwner {
     return this.queue.hasRoomFor(size);
   }
 
+  get isSpilling(): boolean {
+    return Boolean(this.queue.overflow);
+  }
+
   isCrowdedOut(size: number): boolean {
     return this.queue.isCrowdedOut?.(size) ?? false;
   }

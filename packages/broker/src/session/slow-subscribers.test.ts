@@ -109,6 +109,29 @@ suite('the disk comes before a loss', () => {
       deepEqual(world.broker.inspector.miscounts(), []);
     });
 
+    test(`${name} gets all that broker.publish has accepted, and a will, on a stalled disk`, async () => {
+      const world = await withDisk({ ...options, limits: { memoryBudgetBytes: 64 * 2 ** 20 } });
+      const [take, fast] = [await open(world), await world.connected()];
+      await subscribe(fast, '#', { qos: 0 });
+      const will = { topic: 'a', payload: Buffer.from('will'), qos: 1, retain: false } as const;
+      const device = await world.connected({ will });
+      world.engine.isAutomatic = false;
+      const accepted = numbers(40).filter(text =>
+        world.broker.publish('a', text.padEnd(500_000), { qos: 1 }),
+      );
+      ok(accepted.length > 10 && accepted.length < 30, `${accepted.length} were accepted`);
+      ok(world.broker.publish('b', 'other', { qos: 1 }));
+      device.stream.destroy();
+      await world.settle();
+      world.engine.isAutomatic = true;
+      await world.sync();
+      const got = await take(accepted.length + 1);
+      deepEqual(
+        got.map(text => text.trim()),
+        [...accepted, 'will'],
+      );
+    });
+
     test(`${name} keeps a bound that the user has set`, async () => {
       const world = await withDisk({ ...options, limits: { queueMessagesMax: 6 } });
       await open(world);

@@ -99,12 +99,9 @@ export class Overflows implements OverflowStorage {
   }
 
   hasRoomFor(size: number): boolean {
-    const { unwritten } = this.#context.memory;
     return (
       this.bytes + size + entryOverheadBytes <= this.#diskPoolBytes &&
       this.memoryBytes < this.#memoryPoolBytes &&
-      // Clients and peers pause at `bytesMax` or earlier. The embedding program and wills cannot.
-      unwritten.bytes <= 2 * unwritten.bytesMax &&
       !this.#isFull()
     );
   }
@@ -152,8 +149,11 @@ export class Overflows implements OverflowStorage {
 
   /** Releases the rows of an ended queue in steps. The messages of groups go to other members. */
   empty(rows: DeliveryList): void {
+    const { unwritten } = this.#context.memory;
     this.emptied = this.emptied.then(async () => {
       while (rows.length > 0) {
+        // A job that is passed on may be written again.
+        if (unwritten.isDiskBehind) await unwritten.room();
         await new Promise<void>(next => this.#context.clock.defer(next));
         await this.#emptyStep(rows);
       }
