@@ -35,8 +35,14 @@ const isKnown = switches?.every(name => allSwitches.includes(name)) ?? true;
 if (!isKnown || ![first, last, steps, homes ?? 1].every(Number.isSafeInteger))
   throw new TypeError(usage);
 
-/** A simulated process that was killed leaves memory behind, so a long run uses many real ones. */
-const seedsPerProcess = 20;
+/**
+ * A simulated process that was killed leaves memory behind, so a long run uses many real ones. Each of
+ * those compiles all code again, which costs as much as ten seeds.
+ */
+const seedsPerProcess = Math.max(
+  20,
+  Math.min(100, Math.ceil((last - first + 1) / availableParallelism())),
+);
 const reached = new Set<string>();
 
 function seedRange(): number[] {
@@ -96,5 +102,6 @@ function reportMarks(): number {
   return Object.keys(marks).length - reached.size;
 }
 
-const failures = await (last - first < seedsPerProcess ? runHere() : runInChildren());
+const isHere = process.send !== undefined || last - first < seedsPerProcess;
+const failures = await (isHere ? runHere() : runInChildren());
 process.exitCode = failures + reportMarks() === 0 ? 0 : 1;
