@@ -14,6 +14,7 @@ export const marks: Readonly<Record<string, readonly [file: string, name: string
   'a full log shortens its file': ['segmented-log.ts', '#shrink'],
   'the storage is short of descriptors': ['disk-failure.ts', 'shortageText'],
   'an entry is read from its file': ['log-reader.ts', '#fetch'],
+  'a publisher pauses for the disk': ['unwritten.ts', 'room'],
   'a message is stored late': ['late-messages.ts', '#store'],
   'a retained value is stored late': ['unstored-values.ts', '#current'],
   "a full disk refuses another home's value": ['forwarder.ts', 'retainUnstored'],

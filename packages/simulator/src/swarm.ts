@@ -6,7 +6,7 @@
 import { SeededRandom } from '@godwit/testkit';
 import { alarms } from './features/alarms.ts';
 import { flows } from './features/flows.ts';
-import { FullQueues, overflows } from './features/full-queues.ts';
+import { FullQueues, overflows, pauses } from './features/full-queues.ts';
 import { Hooks } from './features/hooks.ts';
 import { House } from './features/house.ts';
 import { Meters } from './features/meters.ts';
@@ -51,6 +51,7 @@ const features: Readonly<Record<string, (plant: Plant) => Feature>> = {
   house: plant => new House(plant),
   'full-queues': plant => new FullQueues(plant),
   overflows,
+  pauses,
 };
 
 /** The faults that end a broker's process or fill its disk. */
@@ -89,6 +90,7 @@ const separateSwitches: readonly string[] = [
   'lags',
   'full-queues',
   'overflows',
+  'pauses',
 ];
 
 /** What does not apply to a disk that is only a cache of the log servers or of a database. */
@@ -144,6 +146,8 @@ export function draw(
   if (random.chance(0.5)) drawn.push('overflows');
   // On a full disk, a queue without memory drops messages that the other models expect.
   if (drawn.includes('disk-faults') && !leftOut.includes('disk-faults')) leftOut.push('overflows');
+  // The house expects its values within milliseconds.
+  else if (!drawn.includes('house')) drawn.push('pauses');
   return { switches: drawn.filter(name => !leftOut.includes(name)), homes };
 }
 

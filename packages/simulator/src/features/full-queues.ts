@@ -3,6 +3,7 @@
  * also from the disk. The stored session has a queue of three: it must get
  * each message whose publisher was not refused, end with the retained value, and learn what it missed.
  */
+import { Unwritten } from '@godwit/broker/internal';
 import { PacketType, type PublishPacket } from '@godwit/protocol';
 import { type Plant, propertyOf } from '../plant/plant.ts';
 import type { PlantClient } from '../plant/plant-client.ts';
@@ -14,6 +15,16 @@ const topics = { clean: '$full/clean', job: '$full/stored/job', state: '$full/st
 export function overflows(): Feature {
   const settings = { limits: { totalQueueMessagesMax: 2 }, storage: { bytesMax: 2 ** 30 } };
   return { settings: () => settings };
+}
+
+/** Publishers and other homes pause after a few messages that the disk has not written yet. */
+export function pauses({ random }: Plant): Feature {
+  const { pauseBytes } = Unwritten;
+  Unwritten.pauseBytes = random.pick([0, 200, 2000]);
+  const end = (): void => {
+    Unwritten.pauseBytes = pauseBytes;
+  };
+  return { end };
 }
 
 export class FullQueues implements Feature {

@@ -11,6 +11,7 @@ import type { Timer } from '@godwit/runtime';
 import type { Plant } from '../plant/plant.ts';
 import type { Action, Feature } from '../world/feature.ts';
 import type { ConfigChanges } from '../world/home-config.ts';
+import { CutReturns } from './cut-returns.ts';
 import { WorkerClient } from './worker-client.ts';
 
 const groups = ['mail', 'print'] as const;
@@ -30,9 +31,8 @@ interface Job {
   readonly group: string;
   readonly qos: 1 | 2;
   readonly isLarge: boolean;
-  /** How often the broker had crashed before the job was published. */
-  readonly crashes: number;
-  isAcknowledged: boolean;
+  /** The count of {@link CutReturns} when the job was published. */
+  readonly cutReturns: number;
   isDone: boolean;
   /** The worker that has got the job with QoS 2 before any other got it; null after QoS 1. */
   owner?: Worker | null;
@@ -57,6 +57,9 @@ export class Workers implements Feature {
   readonly #publishers: readonly WorkerClient[];
   /** A job's packet identifier is its number. */
   readonly #jobs = new Map<number, Job>();
+  /** The jobs that are acknowledged, and that no worker has done. */
+  readonly #undone = new Map<number, Job>();
+  readonly #cutReturns: CutReturns;
   #lastNumber = 0;
   #visits = 0;
   #isRuleWrong = false;
@@ -67,12 +70,13 @@ export class Workers implements Feature {
   constructor(plant: Plant) {
     const { random } = plant;
     this.#plant = plant;
+    this.#cutReturns = new CutReturns(plant.world);
     this.#workers = Array.from({ length: 6 }, (_, i) => this.#newWorker(i));
     this.#publishers = [0, 1, 2].map(i => {
       const client = new WorkerClient({ clientId: `boss${i}`, version: 5, isStored: false });
       client.onAccepted = number => {
         const job = this.#jobs.get(number);
-        if (job !== undefined) job.isAcknowledged = true;
+        if (job?.isDone === false) this.#undone.set(number, job);
       };
       return client;
     });
@@ -116,9 +120,10 @@ export class Workers implements Feature {
 
   open(): string[] {
     this.reconnect();
-    return [...this.#jobs]
-      .filter(([, job]) => job.isAcknowledged && !job.isDone)
-      .map(([number]) => `acknowledged and lost: no worker did job ${number}`);
+    return Array.from(
+      this.#undone.keys(),
+      number => `acknowledged and lost: no worker did job ${number}`,
+    );
   }
 
   async finish(): Promise<void> {
@@ -240,8 +245,8 @@ export class Workers implements Feature {
       const [qos, isLarge] = [random.pick([1, 1, 1, 2] as const), random.chance(0.1)];
       this.#lastNumber += 1;
       const packetId = this.#lastNumber;
-      const { crashes } = world.model.ledger;
-      const job = { group, qos, isLarge, crashes, isAcknowledged: false, isDone: false };
+      const cutReturns = this.#cutReturns.count();
+      const job = { group, qos, isLarge, cutReturns, isDone: false };
       if (group !== 'settings') this.#jobs.set(packetId, job);
       world.trace.add(`${publisher.kind.clientId} > job ${packetId} for ${group} q${qos}`);
       const payload = Buffer.from(`${packetId}`.padEnd(isLarge ? smallBytes : 0));
@@ -276,11 +281,11 @@ export class Workers implements Feature {
 
   /**
    * Whether a second worker may get this QoS 2 job. A job that is queued for a stored worker with QoS 1
-   * becomes a QoS 1 message, and a crash may repeat those.
+   * becomes a QoS 1 message, which a crash during its return to the group doubles.
    */
-  #mayComeTwice({ group, crashes }: Job): boolean {
+  #mayComeTwice({ group, cutReturns }: Job): boolean {
     return (
-      this.#plant.world.model.ledger.crashes > crashes &&
+      this.#cutReturns.count() > cutReturns &&
       this.#workers.some(
         ({ client, groups, qos }) => qos === 1 && client.kind.isStored && groups.includes(group),
       )
@@ -299,6 +304,7 @@ export class Workers implements Feature {
       if (held[0] === packet) {
         const job = this.#jobOf(packet);
         if (job !== undefined) job.isDone = true;
+        this.#undone.delete(numberOf(packet));
         worker.client.acknowledge();
       }
       this.#work(worker);
@@ -312,6 +318,7 @@ export class Workers implements Feature {
   #check(): void {
     const { world } = this.#plant;
     this.#timer = world.clock.after(checkMs, () => this.#check());
+    this.#cutReturns.count();
     const nowMs = world.clock.monotonicMs();
     const isWhole = world.isWell && !this.#isRuleWrong;
     for (const worker of this.#workers) {
@@ -347,13 +354,14 @@ export class Workers implements Feature {
   /** The jobs that the worker may take, and that were sent to no worker. */
   #waitingFor({ client: { subscribed, kind } }: Worker): number[] {
     const { world } = this.#plant;
+    if (this.#undone.size === 0) return [];
     const held = new Set(this.#workers.flatMap(({ client }) => client.held.map(numberOf)));
     const away = this.#workers.filter(({ client }) => client.kind.isStored && !client.isConnected);
     const hasLimit = kind.version === 5 && kind.maximumPacketSize !== undefined;
     // Only the broker knows which QoS 2 messages it has begun to deliver.
     const mayBeBegun = (job: Job): boolean => job.qos === 2 && away.some(({ qos }) => qos === 2);
-    const open = [...this.#jobs]
-      .filter(([number, job]) => job.isAcknowledged && !job.isDone && !held.has(number))
+    const open = [...this.#undone]
+      .filter(([number]) => !held.has(number))
       .filter(([, job]) => subscribed.has(filterOf(job.group)) && !(job.isLarge && hasLimit))
       .filter(([, job]) => !mayBeBegun(job));
     // A stored session keeps what it was sent for 30 s after its connection.

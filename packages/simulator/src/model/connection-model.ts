@@ -357,6 +357,7 @@ export class ConnectionModel implements EdgeObserver {
     }
     this.#subscribes.delete(packetId);
     for (const [i, [subscription, request]] of asked.entries()) {
+      this.#ledger.transit.after(() => (request.isFed = true));
       if (reasonCodes[i] < 0x80) request.grantedAt = this.#ledger.now;
       else subscription.leavingAt = Math.min(subscription.leavingAt, this.#ledger.now);
     }

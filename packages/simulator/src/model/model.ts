@@ -168,6 +168,7 @@ export class Model implements ConnectionModelEvents {
         session.endedAt = ledger.now;
         continue;
       }
+      if (ledger.transit.hasHops) session.restartFeeds();
       if (!session.isOnRecord && !this.#isSettled(session.startedMs)) client.isVague = true;
       if (!this.#isSettled(session.changedMs)) client.isVague = true;
       if (!this.#isSettled(session.recoveredMs)) session.endsByMs = Number.POSITIVE_INFINITY;

@@ -145,7 +145,7 @@ export class OutboundCheck {
     const wanted = session.entitlement(message);
     const { shares } = wanted;
     const feeds = message.retain
-      ? session.feeds(message).filter(since => ledger.mayBeRetained(message, since))
+      ? session.feeds(message).filter(({ from }) => ledger.mayBeRetained(message, from))
       : [];
     const lives = wanted.copies + shares;
     const isFirst = !session.hasBegun(message);
@@ -158,8 +158,7 @@ export class OutboundCheck {
     if (message.isOff) this.#fail(packet, 'a will that is off');
     const copies = qos === 2 ? message.origins.size : message.copies;
     // A feed that waits for another home outlasts its sent entries, so a crash repeats them.
-    const restarts = ledger.imports + (ledger.transit.hasHops ? ledger.crashes : 0);
-    const fed = feeds.length * (1 + restarts);
+    const fed = feeds.reduce((sum, { restarts = 0 }) => sum + 1 + ledger.imports + restarts, 0);
     const allowed = lives * copies + fed + repeats + (shares > 0 ? ledger.reassignments : 0);
     if (count > allowed) this.#fail(packet, `sent ${count} times, ${allowed} allowed`);
     if (isFirst && !packet.dup) this.#inTime(packet, message, heldMs);

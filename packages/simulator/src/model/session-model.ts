@@ -3,7 +3,12 @@
  * independent of the broker's data structures.
  */
 import { never, type Published } from './published.ts';
-import { type Entitlement, entitlement, type SubscriptionModel } from './subscription-model.ts';
+import {
+  type Entitlement,
+  entitlement,
+  type Request,
+  type SubscriptionModel,
+} from './subscription-model.ts';
 
 /** A PUBLISH that went out with QoS 1 or 2. */
 export interface Flight {
@@ -116,13 +121,18 @@ export class SessionModel {
     return this.subscriptions.findLast(one => one.filter === filter && one.leavingAt === never);
   }
 
-  /** Event numbers of the SUBSCRIBEs that may have delivered `message` as a retained message. */
-  feeds(message: Published): number[] {
+  /** Notes a crash of the session's home, while there are other homes. */
+  restartFeeds(): void {
+    for (const request of this.subscriptions.flatMap(one => one.requests))
+      if (!request.isFed) request.restarts = (request.restarts ?? 0) + 1;
+  }
+
+  /** The SUBSCRIBEs that may have delivered `message` as a retained message. */
+  feeds(message: Published): Request[] {
     return this.subscriptions
       .filter(one => !one.isShared && one.matches(message.topic))
       .flatMap(one => one.requests)
-      .filter(({ retainHandling }) => retainHandling !== 2)
-      .map(({ from }) => from);
+      .filter(({ retainHandling }) => retainHandling !== 2);
   }
 
   /** Whether any copy of the message has been sent. */

@@ -14,6 +14,10 @@ export interface Request {
   readonly from: number;
   /** Event number of the SUBACK that granted the request. */
   grantedAt: number;
+  /** All homes have had the time to send their retained messages for the request. */
+  isFed?: boolean;
+  /** How often the session's home has crashed before that, and so begun those messages again. */
+  restarts?: number;
 }
 
 /** From a first SUBSCRIBE to the end of the subscription. */
