@@ -32,6 +32,7 @@ import { Presence } from './presence/presence.ts';
 import { presencePrefix } from './presence/presence-record.ts';
 import type { BrokerSubscription } from './program/broker-subscription.ts';
 import { interceptions } from './program/interception.ts';
+import { Deletions } from './publishing/deletions.ts';
 import { stampSteps } from './publishing/stamper.ts';
 import { StartWills } from './publishing/start-wills.ts';
 import { RefusalLog } from './refusals/refusal-log.ts';
@@ -127,6 +128,7 @@ export interface BrokerParts {
   presence: Presence | null;
   /** Null unless the broker keeps Sparkplug's births and has sites. */
   lostSites: LostSites | null;
+  deletions: Deletions;
   readonly schemas: SchemaChecks;
   /** The backlogs of balanced groups. */
   groups: GroupTable;
@@ -200,6 +202,7 @@ export function newContext(options: BrokerOptions): BrokerParts {
     feeds: null,
     presence: null,
     lostSites: null,
+    deletions: null!,
     groups: null!,
     schemas: new SchemaChecks({ clock, metrics, refusals, router, turns }),
   };
@@ -213,6 +216,7 @@ function addDependentParts(parts: BrokerParts, options: BrokerOptions): void {
     parts,
     (options.sharedStrategy ?? defaultPolicies.sharedStrategy) === 'balanced',
   );
+  parts.deletions = new Deletions(parts, Boolean(options.topics?.trustedUsers?.length));
   countInBudget(parts);
   new RetainedExpiry(parts);
   addFeatures(parts, options);

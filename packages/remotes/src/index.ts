@@ -12,6 +12,7 @@ export {
   checksumOf,
   formatMark,
   hostStatePrefix,
+  isExactlyOnce,
   isSealOf,
   lastNumberOfSiteId,
   type Mark,

@@ -65,6 +65,8 @@ export interface LocalValue {
   readonly checksum: number;
   /** The value came from the remote; otherwise a client has written it here. */
   readonly isCopy: boolean;
+  /** The wall time of the second in which it was set here; 0 if unknown. */
+  readonly setAtMs: number;
 }
 
 /** How far a flow has come in its queue. */

@@ -30,6 +30,7 @@ async function fill(world: TenantWorld, tenant: string): Promise<void> {
   const online = await world.join(tenant, `${tenant}-online`, { will });
   for (const topic of ['command', '$delayed/50/late']) await published(online, topic, 'x');
   for (const topic of numbers(300)) online.send(publishOf(topic, 'x', { retain: true }));
+  online.send(publishOf('deleted', '', { retain: true }));
   await world.clock.advance(1000);
 }
 
@@ -49,7 +50,8 @@ async function restart(world: TenantWorld): Promise<void> {
 for (const homes of [1, 3]) {
   for (const crash of ['before', 'between', 'after']) {
     test(`only one tenant leaves ${homes} homes, with a crash ${crash} the steps`, async () => {
-      const broker = { presence: {}, topics: { delayMaxSeconds: 50 }, willGraceMs: 30_000 };
+      const topics = { delayMaxSeconds: 50, trustedUsers: ['site7'] };
+      const broker = { presence: {}, topics, willGraceMs: 30_000 };
       const world = await TenantWorld.start(homes, {}, { broker });
       for (const tenant of ['a', 'ab']) await fill(world, tenant);
       world.first.publish('t/a', 'above the mount point', { retain: true, qos: 1 });
@@ -68,6 +70,11 @@ for (const homes of [1, 3]) {
       await world.clock.advance(60_000);
       deepEqual(await textsAt(backend), ['above the mount point']);
       deepEqual(await count(world, 'a'), nothing);
+      const deletions: string[] = [];
+      const { signal } = new AbortController();
+      void world.first.inspector.eachDeletion('#', one => deletions.push(one.topic), signal);
+      await world.clock.advance(1000);
+      deepEqual(deletions, ['t/ab/deleted']);
     });
   }
 }

@@ -10,6 +10,7 @@ import type { Presence, PresenceContext } from '../presence/presence.ts';
 import { clientOfRecord } from '../presence/presence-record.ts';
 import { walkRecords } from '../presence/walk-records.ts';
 import { delayedPrefix, finalTopic } from '../publishing/delayed-messages.ts';
+import { deletedPrefix } from '../publishing/deletions.ts';
 import type { LocalPublisher } from '../publishing/local-publisher.ts';
 import { type DurablePublishContext, publishDurably } from '../publishing/publish-durably.ts';
 import type { Session } from '../session/session.ts';
@@ -94,13 +95,17 @@ export class TenantData {
 
   /** Deletes retained and last messages, presence records and counters. All homes must have run {@link endPublishers}. */
   async removeMessages(): Promise<void> {
-    const { presence, sessions, tenants, lastMessages } = this.#context;
+    const { presence, sessions, tenants, lastMessages, retained, clock } = this.#context;
     // This includes a backend without a mount point that has sent commands to the tenant.
     await this.#each(lastMessages.values(), entry => {
       const isOwn = entry.client.mountPoint === this.#mountPoint;
       if (isOwn || entry.slots.some(one => this.#ownsTopic(one.topic))) lastMessages.forget(entry);
     });
     await this.#eachMessage(this.#mountPoint, this.#unretain);
+    await this.#each(retained.match(`${deletedPrefix}${this.#mountPoint}#`, clock), record => {
+      if (record && this.#ownsTopic(record.topic.slice(deletedPrefix.length)))
+        this.#unretain(record);
+    });
     await this.#each(await this.#presentClients(), client => {
       if (!sessions.find(client.clientId, client.mountPoint ?? '')?.isConnected)
         presence!.forgetClient(client);

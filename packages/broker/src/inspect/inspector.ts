@@ -13,6 +13,7 @@ import type { ClientInfo, PublishRequest } from '../hooks/hook-types.ts';
 import type { PublishedMessage } from '../hooks/hooks.ts';
 import type { BrokerPhase } from '../lifecycle/lifecycle.ts';
 import { permissionFiltersOf } from '../permissions/read-permissions.ts';
+import { type Deletion, walkDeletions } from '../publishing/deletions.ts';
 import { isFormerFilter } from '../routing/former-filter.ts';
 import type { ClientDepartures } from '../session/departure-log.ts';
 import { eachRetained, type RetainedVisitor } from './each-retained.ts';
@@ -338,6 +339,15 @@ export class Inspector {
   /** Calls `visit` for the matching retained messages of all homes. Each is current at its call. */
   eachRetained(filter: string, visit: RetainedVisitor, signal: AbortSignal): Promise<void> {
     return eachRetained(this.#context, filter, visit, signal);
+  }
+
+  /** Calls `visit` for the remembered deletions of the matching topics, which may have a value again. */
+  async eachDeletion(
+    filter: string,
+    visit: (deletion: Deletion) => void,
+    signal: AbortSignal,
+  ): Promise<void> {
+    await walkDeletions(this.#context, filter, visit, () => !signal.aborted);
   }
 
   retainedMessage(topic: string): RetainedInfo | undefined {

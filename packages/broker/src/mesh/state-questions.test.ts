@@ -59,6 +59,23 @@ test('a site gets the values that it lacks, and learns which topics have none', 
   deepEqual((await textsAt(site)).sort(), [added, changed]);
 });
 
+test('a site learns when the values of another home were set or deleted', async () => {
+  const { world, topics, office, site, ask } = await plant();
+  const [same, changed, , never] = topics;
+  const properties = { userProperties: [['godwit-via', 'a.b c'] as const] };
+  await published(office, changed, '', { retain: true, properties });
+  await world.clock.advance(60_000);
+  await textsAt(site);
+  for (const topic of [same, changed, never]) await subscribe(site, topic, { retainHandling: 2 });
+  const answers = await ask(`age ${same}`, `age ${changed}`, `age ${never}`);
+  match(answers.join(), /^ok 6\d\.\d+,gone 6\d\.\d+ a\.b c,ok$/);
+  const entries = Buffer.alloc(24);
+  for (const [at, number] of [crc32(changed), 50, crc32(changed), 90, crc32(never), 90].entries())
+    entries.writeUInt32BE(number, 4 * at);
+  const [, bits] = await ask(`have ${entries.toString('base64')}`, 'gone c/#');
+  equal(bits, `ok ${Buffer.of(0b010).toString('base64')}`);
+});
+
 test('nothing is compared or called absent while a home is down', async () => {
   const { world, topics, ask } = await plant();
   match((await ask('sum c/#'))[0], /^ok \d+$/);

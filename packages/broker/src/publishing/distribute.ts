@@ -22,6 +22,7 @@ export interface DistributeContext extends RetainedRoomContext {
   readonly queueGate: QueueGate;
   /** Streams and work queues; null without a storage engine. */
   readonly feeds: { readonly isInUse: boolean } | null;
+  readonly deletions: { readonly notesAll: boolean; note(message: Message): void };
 }
 
 /** The result of distributing a message. */
@@ -91,6 +92,7 @@ export function distribute(
     if (isRetained) retained.put(message, Math.floor(clock.calendarMs() / 1000));
     if (!isRefused) durability?.unstored.delete(route.topic);
     homes?.noteRetained(message, route, isOwn);
+    if (message.payloadSize === 0 && context.deletions.notesAll) context.deletions.note(message);
     if (durability?.heldWills.size && !message.isWill)
       durability.heldWills.onRetained(
         route.topic,

@@ -47,6 +47,7 @@ export interface QueueReaderParts {
   readonly clientId: string;
   readonly clock: SteadyClock;
   readonly queueGate: QueueGate;
+  readonly deletions: { note(message: Message): void };
   readonly durability: Durability;
   readonly durable: DurableSession;
   readonly stream: Stream;
@@ -82,6 +83,7 @@ export class QueueReader implements Reader, Receiver, SessionReader {
   bounds: ReaderBounds = { bytesMax: Number.POSITIVE_INFINITY, whenFull: 'drop-oldest' };
   owner: ReaderOwner | null = null;
   keeping: Reader['keeping'];
+  notesDeletions: boolean | undefined;
   readerName: string | undefined;
   part: Receiver['part'];
   /** The filters that bring new messages. */
@@ -382,6 +384,8 @@ export class QueueReader implements Reader, Receiver, SessionReader {
   /** A message with QoS 1 or 2 has passed {@link refuses} already, unless it is a will. */
   offer(message: Message): void {
     if (isTenantRemoval(message)) return;
+    if (this.notesDeletions && message.retain && message.payloadSize === 0)
+      this.#parts.deletions.note(message);
     const keeping = this.#keepingOf(message);
     if (keeping === 'skip') return;
     const { size, qos } = message;

@@ -21,7 +21,7 @@ import type { SessionTable } from '../session/session-table.ts';
 import type { SteadyClock } from '../time/steady-clock.ts';
 import { ChunkCache } from './chunk-cache.ts';
 import { noRoomFor } from './no-room.ts';
-import { QueueReader, type ReaderShare } from './queue-reader.ts';
+import { QueueReader, type QueueReaderParts, type ReaderShare } from './queue-reader.ts';
 import type { Reader, ReaderOptions, Readers } from './reader.ts';
 
 interface ReaderContext {
@@ -30,6 +30,7 @@ interface ReaderContext {
   readonly router: Router;
   readonly memory: MemoryBudget;
   readonly queueGate: QueueGate;
+  readonly deletions: QueueReaderParts['deletions'];
   readonly durability: Durability | null;
 }
 
@@ -196,6 +197,7 @@ export class ReaderTable implements Readers {
     const reader = new QueueReader({
       ...parts,
       queueGate,
+      deletions: this.#context.deletions,
       clientId: session.clientId,
       share: this.#share,
     });

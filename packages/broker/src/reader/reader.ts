@@ -78,6 +78,8 @@ export interface Reader {
   readonly bounds: ReaderBounds;
   /** Chooses how to keep each published message. A crash may give out the numbers of `memory` again. */
   keeping?: ((message: Pick<MessageInit, 'qos' | 'retain'>) => Keeping) | undefined;
+  /** The broker remembers the deletions of retained values that this reader gets; see `Inspector.eachDeletion`. */
+  notesDeletions?: boolean | undefined;
   /** Makes the messages that wait for a shared sync readable. */
   flush?(): Promise<void>;
   /** Makes the readable messages durable that are only in memory. Rejects with `EngineError`. */

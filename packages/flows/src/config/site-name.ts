@@ -1,11 +1,11 @@
 /** Finds the name under which a broker is a site of a centre. */
 
 import type { RemoteSettings } from '@godwit/remotes';
-import { parseRemoteUrl } from '@godwit/remotes';
+import { isExactlyOnce, parseRemoteUrl } from '@godwit/remotes';
 import type { FlowsSettings } from './settings.ts';
 
-export function isCentre({ url }: RemoteSettings): boolean {
-  return parseRemoteUrl(url).urls[0].searchParams.get('exactlyOnce') === 'true';
+export function isCentre({ url }: Pick<RemoteSettings, 'url'>): boolean {
+  return isExactlyOnce(parseRemoteUrl(url).urls[0]);
 }
 
 /** Returns `site7` if a remote with `exactlyOnce` has a `clientId` such as `site7/gateway`. */

@@ -61,9 +61,9 @@ export class LocalState {
 
   async values(): Promise<LocalValue[]> {
     const values: LocalValue[] = [];
-    await this.#each(this.#mapping.filter, ({ payload }, topic, isCopy) => {
+    await this.#each(this.#mapping.filter, ({ payload }, topic, isCopy, setAtMs) => {
       if (values.length < valuesMax)
-        values.push({ topic, checksum: crc32(payload, crc32(topic)), isCopy });
+        values.push({ topic, checksum: crc32(payload, crc32(topic)), isCopy, setAtMs });
     });
     return values;
   }
@@ -96,11 +96,12 @@ export class LocalState {
   /** Visits the retained messages that the flow can have written, each with its topic at the remote. */
   #each(
     filter: string,
-    visit: (message: MessageInit, topic: string, isCopy: boolean) => void,
+    visit: (message: MessageInit, topic: string, isCopy: boolean, setAtMs: number) => void,
   ): Promise<void> {
-    const visitMapped = async (message: MessageInit): Promise<void> => {
+    const visitMapped = async (message: MessageInit, setAtSeconds: number): Promise<void> => {
       const topic = this.#mapping.sourceOf(message.topic);
-      if (topic !== null) visit(message, topic, this.#marks.isCopyOf(trailOf(message), topic));
+      if (topic !== null)
+        visit(message, topic, this.#marks.isCopyOf(trailOf(message), topic), 1000 * setAtSeconds);
     };
     return this.#broker.inspector.eachRetained(filter, visitMapped, this.#stop);
   }

@@ -8,6 +8,7 @@ import { type Clock, sleep } from '@godwit/runtime';
 import { affordable } from '@godwit/runtime/memory';
 import { isBridgeFlow } from '../config/bridge-flows.ts';
 import { defaultBytesMax, type FlowSettings } from '../config/settings.ts';
+import { isCentre } from '../config/site-name.ts';
 import type { StoredBirths } from '../decode/decoder.ts';
 import { parseEndpoint } from '../rules/endpoint.ts';
 import type { DeadLetter, FlowCounts, FlowJob, FlowPort, Outage, Start } from '../run/flow-port.ts';
@@ -96,6 +97,7 @@ export class ReaderPort implements FlowPort {
     this.#stop = stop;
     this.#refill = new RetainedRefill(parts, parseEndpoint(flow.from).place, stop);
     this.#local = LocalState.of(parts.broker, parts.reader, job, stop);
+    parts.reader.notesDeletions = flow.sendRetained && target !== null && isCentre(target);
     this.#isBridge = isBridgeFlow(flow, source, target);
     if (!this.#isBridge) return;
     parts.reader.keeping = message => {

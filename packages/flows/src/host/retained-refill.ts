@@ -1,5 +1,5 @@
 /**
- * Queues the retained messages of a flow with `sendRetained`. They go through the flow's own queue, so
+ * Queues the retained messages of a flow with `sendRetained`, and a site's deletions. They go through the flow's own queue, so
  * each comes after all older values of its topic and before all newer ones.
  */
 import type { Broker, MessageInit, Reader } from '@godwit/broker';
@@ -65,12 +65,19 @@ export class RetainedRefill {
     ): Promise<void> => {
       if (queued.has(message.topic)) return;
       // The rest of an expiry interval counts from now.
-      const timeMs = properties.messageExpiryInterval === undefined ? setAtSeconds * 1000 : 0;
+      const timeMs =
+        properties.messageExpiryInterval === undefined ? Math.round(setAtSeconds * 1000) : 0;
       if ((await reader.add([toQueued({ ...message, properties }, 'state', timeMs)], true)) === 0)
         isWhole = false;
       else queued.add(message.topic);
     };
     await broker.inspector.eachRetained(this.#filter, queue, this.#stop);
+    if (!isWhole || !reader.notesDeletions) return isWhole;
+    const deletions: { topic: string; atMs: number }[] = [];
+    await broker.inspector.eachDeletion(this.#filter, one => deletions.push(one), this.#stop);
+    // A topic that has a value again is among the queued ones.
+    const empty = { payload: new Uint8Array(), qos: 1, retain: true } as const;
+    await Promise.all(deletions.map(({ topic, atMs }) => queue({ ...empty, topic }, atMs / 1000)));
     return isWhole;
   }
 }

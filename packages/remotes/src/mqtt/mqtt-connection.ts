@@ -17,7 +17,7 @@ import type { Qos2Arrivals } from './qos2-arrivals.ts';
 import { type Qos2Sends, qos2InflightMax } from './qos2-sends.ts';
 import { Qos2Session } from './qos2-session.ts';
 import { readInTurns } from './read-in-turns.ts';
-import { siteProperty, stateProperty } from './site-marks.ts';
+import { isExactlyOnce, siteProperty, stateProperty } from './site-marks.ts';
 
 const defaultPorts: Readonly<Record<string, number>> = {
   'mqtt:': 1883,
@@ -40,10 +40,6 @@ const plainServers = new Set<string>();
 
 /** `site` is a target with `exactlyOnce`. */
 type Purpose = 'source' | 'target' | 'site';
-
-export function isExactlyOnce(url: URL): boolean {
-  return url.searchParams.get('exactlyOnce') === 'true';
-}
 
 /** Whether all flows of the remote share one connection. */
 export function isShared({ clientId, urls }: RemoteConfig): boolean {

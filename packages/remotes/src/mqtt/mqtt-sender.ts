@@ -2,7 +2,7 @@
  * Publishes records to another MQTT broker, at its pace, until one of them fails. After a failure that
  * has cost all messages in flight, it sends one, and allows one more for each acknowledgement.
  */
-import { type Client, type Message, MqttError, type PublishInit } from '@godwit/client';
+import { type Client, MqttError, type PublishInit } from '@godwit/client';
 import { isValidTopicName, type QoS, ReasonCode } from '@godwit/protocol';
 import { sleep } from '@godwit/runtime';
 import { wireBytesOf } from '../link-speed.ts';
@@ -11,11 +11,12 @@ import type { FlowContext, FlowRecord, Outcome, RemoteConfig } from '../remote.t
 import { isDoubtful, RemoteError } from '../remote-error.ts';
 import { isTurnOver, nextTurn } from '../turns.ts';
 import { withTimeout } from '../waiting.ts';
-import { connectMqtt, isExactlyOnce, type MqttConnection, mqttError } from './mqtt-connection.ts';
-import { NewerValues, ownMarkOf } from './newer-values.ts';
+import { connectMqtt, type MqttConnection, mqttError } from './mqtt-connection.ts';
+import { NewerValues } from './newer-values.ts';
 import type { Pace } from './pace.ts';
-import { askedTopicsMax, retainedTopics } from './retained-topics.ts';
-import { dryRunWord, refillProperty, siteIdOf, siteProperty } from './site-marks.ts';
+import { ownMarkOf, type RemoteValue, remoteValues } from './remote-values.ts';
+import { askedTopicsMax } from './retained-topics.ts';
+import { dryRunWord, isExactlyOnce, refillProperty, siteIdOf, siteProperty } from './site-marks.ts';
 
 /** Reason codes that blame the message, not the server's state. */
 export const messageFaults: readonly (number | undefined)[] = [
@@ -178,15 +179,11 @@ export class MqttSender {
       try {
         const found = await withTimeout(
           this.#flow,
-          () => retainedTopics(this.client, topics),
+          () => remoteValues(this.client, this.#flow.clock, topics),
           () => bytes,
         );
         this.#questionHangUps = 0;
-        const kept = records.filter(record => {
-          const message = found.get(record.place);
-          return message !== undefined && !(this.#isMarking && isOutdated(message, record));
-        });
-        return new Set(kept);
+        return new Set(records.filter(record => !this.#mends(record, found.get(record.place))));
       } catch (error) {
         // After a new connection, a centre would have to be asked for its position.
         if (this.#isMarking || !(error instanceof MqttError)) throw error;
@@ -195,6 +192,19 @@ export class MqttSender {
       }
     }
     return new Set();
+  }
+
+  /** Whether a value or a deletion of a refill must replace what the remote has. */
+  #mends(record: FlowRecord, value: RemoteValue | undefined): boolean {
+    const isDeletion = record.payload.length === 0;
+    if (value === undefined) return !isDeletion;
+    if (!this.#isMarking || Buffer.compare(value.payload, record.payload) === 0) return false;
+    const mark = ownMarkOf(value, record);
+    // The site knows only the second in which it has retained a value.
+    if (mark !== undefined) return (mark.timeMs ?? 0) < arrivalMs(record) + (isDeletion ? 1 : 1000);
+    // A value that only this site writes comes back after another client has deleted it.
+    const isOvertaken = this.#flow.isReadBack === true && value.setAtMs > record.arrivedAtMs!;
+    return value.payload.length === 0 && !isOvertaken;
   }
 
   /** The deletions of a backlog that are older than the centre's value. Without their flag, they mean nothing. */
@@ -330,14 +340,6 @@ function missedOf(records: readonly FlowRecord[], { readyAtMs }: MqttConnection)
   const missed = records.filter(({ connectedByMs = Infinity }) => connectedByMs < readyAtMs);
   const states = new Map(missed.filter(one => one.retain).map(one => [one.place, one]));
   return new Set(missed.filter(one => states.get(one.place) !== one));
-}
-
-/** Whether a centre's retained message is an earlier value from the site that now sends `record`. */
-function isOutdated(message: Message, record: FlowRecord): boolean {
-  const mark = ownMarkOf(message, record);
-  if (mark === undefined || Buffer.compare(message.payload, record.payload) === 0) return false;
-  // The site knows only the second in which it has retained its value.
-  return (mark.timeMs ?? 0) < arrivalMs(record) + 1000;
 }
 
 /** Null if the error is one of the connection. A record that has expired is done. */

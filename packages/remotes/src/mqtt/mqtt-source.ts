@@ -5,13 +5,8 @@ import type { FlowContext, RemoteConfig, Source, SourceRecord } from '../remote.
 import { connectInTurn } from '../several-servers.ts';
 import { type ReceivedRecord, SourceBuffer } from '../source-buffer.ts';
 import { Silence, withTimeout } from '../waiting.ts';
-import {
-  connectMqtt,
-  isExactlyOnce,
-  isShared,
-  MqttConnection,
-  mqttError,
-} from './mqtt-connection.ts';
+import { connectMqtt, isShared, MqttConnection, mqttError } from './mqtt-connection.ts';
+import { isExactlyOnce } from './site-marks.ts';
 import { type Intake, StateMirror } from './state-mirror.ts';
 import { answersQuestions, checkRight, forbiddenError } from './state-questions.ts';
 

@@ -9,8 +9,9 @@ import type { FlowContext, FlowRecord, Outcome, Refusal, RemoteConfig, Target } 
 import { isDoubtful, refusalsOf } from '../remote-error.ts';
 import { Silence } from '../waiting.ts';
 import { CentreTarget } from './centre-target.ts';
-import { isExactlyOnce, mqttError } from './mqtt-connection.ts';
+import { mqttError } from './mqtt-connection.ts';
 import { MqttSender } from './mqtt-sender.ts';
+import { isExactlyOnce } from './site-marks.ts';
 
 /** Upper bound on the remembered keys on which the remote has hung up. */
 const riskyKeysMax = 1000;

@@ -2,14 +2,14 @@
  * Keeps a site's backlog from replacing retained values that the centre has got later: from another
  * writer of the topic, or from the site itself before it was restored from a backup.
  */
-import type { Client, Message } from '@godwit/client';
+import type { Client } from '@godwit/client';
 import type { FlowContext, FlowRecord } from '../remote.ts';
 import { withTimeout } from '../waiting.ts';
-import { askedTopicsMax, retainedTopics } from './retained-topics.ts';
-import { isSealOf, type Mark, marksOf, senderOf } from './site-marks.ts';
-import { answersQuestions, askAgesMs, questionRoomOf } from './state-questions.ts';
+import { isAskable, ownMarkOf, remoteValues } from './remote-values.ts';
+import { askedTopicsMax } from './retained-topics.ts';
+import type { Mark } from './site-marks.ts';
 
-/** What the centre had for a topic when it was asked. Both fields are absent if it had no value. */
+/** What the centre had for a topic when it was asked. A deletion counts as a value. */
 interface Value {
   /** The mark of a value that this site has sent. */
   readonly own?: Mark | undefined;
@@ -19,8 +19,6 @@ interface Value {
 
 /** Upper bound on the remembered topics. Beyond it, the centre is asked for them again. */
 const topicsMax = 100_000;
-/** The centre is not asked about a longer topic. */
-const topicBytesMax = 1000;
 
 /** Serves one connection. */
 export class NewerValues {
@@ -42,21 +40,18 @@ export class NewerValues {
     const unknown = records.filter(one => this.#isBacklog(one) && !this.#values.has(one.place));
     const byTopic = new Map(unknown.map(record => [record.place, record]));
     const client = this.#client;
-    // A request that is too large would end the connection, and so stop the backlog for ever.
-    const bytesMax = Math.min(topicBytesMax, (questionRoomOf(client) ?? Infinity) / 8 - 24);
-    const topics = [...byTopic.keys()].filter(topic => Buffer.byteLength(topic) <= bytesMax);
+    const topics = [...byTopic.keys()].filter(topic => isAskable(client, topic));
     for (let start = 0; start < topics.length; start += askedTopicsMax) {
       const part = topics.slice(start, start + askedTopicsMax);
-      const setAtMs = new Map<string, number>();
-      const askAges = async (some: readonly string[]): Promise<void> => {
-        const askedAtMs = this.#flow.clock.monotonicMs();
-        const agesMs = answersQuestions(client) ? await askAgesMs(client, some) : [];
-        for (const [at, ageMs] of agesMs.entries()) setAtMs.set(some[at], askedAtMs - ageMs);
-      };
-      const found = await withTimeout(this.#flow, () => retainedTopics(client, part, askAges));
+      const found = await withTimeout(this.#flow, () =>
+        remoteValues(client, this.#flow.clock, part),
+      );
       for (const topic of part) {
         const own = ownMarkOf(found.get(topic), byTopic.get(topic)!);
-        this.#values.set(topic, own ? { own } : { setAtMs: setAtMs.get(topic) ?? Number.NaN });
+        this.#values.set(
+          topic,
+          own ? { own } : { setAtMs: found.get(topic)?.setAtMs ?? Number.NaN },
+        );
       }
     }
   }
@@ -77,16 +72,4 @@ export class NewerValues {
   #isBacklog({ retain, isState, arrivedAtMs = Infinity }: FlowRecord): boolean {
     return retain && !isState && arrivedAtMs < this.#readyAtMs;
   }
-}
-
-/** The mark of a centre's retained message, if the site that now sends `record` has sent it. */
-export function ownMarkOf(
-  message: Message | undefined,
-  { properties }: FlowRecord,
-): Mark | undefined {
-  const mark = marksOf(message?.userProperties).at(-1);
-  const own = marksOf(properties.userProperties).at(-1);
-  if (mark === undefined || own === undefined || senderOf(mark) !== senderOf(own)) return undefined;
-  // Another client may have copied the mark into a value of its own.
-  return isSealOf(mark, message!) ? mark : undefined;
 }

@@ -18,6 +18,10 @@ export const hostStatePrefix = 'spBv1.0/STATE/';
 const numbers = 2 ** 20;
 const checksums = 2 ** 28 - 1;
 
+export function isExactlyOnce(url: URL): boolean {
+  return url.searchParams.get('exactlyOnce') === 'true';
+}
+
 export function siteIdOf(number: number, timeMs: number, topic: string): number {
   return (1 + (crc32(`${number} ${timeMs} ${topic}`) % checksums)) * numbers + (number % numbers);
 }

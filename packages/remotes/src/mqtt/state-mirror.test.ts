@@ -16,7 +16,7 @@ for (const [name, sent, expected] of [
   ['a changed value that is published again', 'new | new', 'new new'],
 ]) {
   test(`of ${name}, a mirror passes ${expected || 'nothing'}`, async () => {
-    const value = { topic: 't', checksum: crc32('old', crc32('t')), isCopy: true };
+    const value = { topic: 't', checksum: crc32('old', crc32('t')), isCopy: true, setAtMs: 0 };
     const state = { values: async () => [value], backlogs: async () => [] };
     const flow = { name: 'f', brokerId: 'b', clock: new VirtualClock(), state };
     const mirror = (await StateMirror.open(flow))!;

@@ -11,7 +11,7 @@ import type { Client } from '@godwit/client';
 import { type Clock, sleep } from '@godwit/runtime';
 import type { Backlog, FlowContext, SourceRecord } from '../remote.ts';
 import { hostStatePrefix, marksOf } from './site-marks.ts';
-import { askForOthers, askSum, sumOf } from './state-questions.ts';
+import { askForDeleted, askForOthers, askSum, sumOf } from './state-questions.ts';
 
 /** The source's side of a comparison. */
 export interface Intake {
@@ -140,11 +140,16 @@ export class StateMirror {
     if (stop.aborted || sumOf(values) === sum) return true;
     this.#echoedUntilMs = startMs;
     this.#repeats.clear();
+    await this.#workOff(stop);
     const absent = await askForOthers(client, filter, values);
-    if (absent === null || changed.size === topicsMax) return false;
-    for (const { topic, isCopy } of absent) {
-      // A value that was written here has perhaps never been at the centre.
-      if (isCopy && !changed.has(topic))
+    if (absent === null) return false;
+    // A value that was written here has perhaps never been at the centre, so only a later deletion counts.
+    const own = absent.filter(({ isCopy, setAtMs }) => !isCopy && setAtMs > 0);
+    const deleted =
+      own.length === 0 ? [] : await askForDeleted(client, filter, own, this.#clock.wallMs());
+    if (deleted === null || changed.size === topicsMax) return false;
+    for (const { topic } of [...absent.filter(one => one.isCopy), ...deleted]) {
+      if (!changed.has(topic))
         intake.push({ topic, payload: new Uint8Array(), retain: true, properties: {} });
     }
     return true;

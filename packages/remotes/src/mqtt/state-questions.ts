@@ -5,6 +5,13 @@ import type { LocalValue } from '../remote.ts';
 import { RemoteError } from '../remote-error.ts';
 import { stateProperty } from './site-marks.ts';
 
+export interface Age {
+  /** Upper bound on the age of the value or of its deletion; NaN if the centre does not know. */
+  readonly ageMs: number;
+  /** For a deleted value: the last loop mark of its deletion, which may be empty. */
+  readonly deletedVia: string | undefined;
+}
+
 const entriesPerQuestion = 2000;
 /** The bytes of an entry in base64, and upper bound on the other bytes of a request. */
 const [entryBytes, requestBytes] = [11, 64];
@@ -48,37 +55,66 @@ export function sumOf(values: readonly LocalValue[]): number {
  * Has the centre send its values that are not among `values`.
  * @returns the values whose topic has no value at the centre; null if the centre cannot tell now
  */
-export async function askForOthers(
+export function askForOthers(
   client: Client,
   filter: string,
   values: readonly LocalValue[],
+): Promise<LocalValue[] | null> {
+  return askForBits(client, 'send', filter, values, ({ checksum }) => checksum);
+}
+
+/**
+ * The values whose topic the centre has deleted after they were set; null if it cannot tell now.
+ * @param nowMs the wall time
+ */
+export function askForDeleted(
+  client: Client,
+  filter: string,
+  values: readonly LocalValue[],
+  nowMs: number,
+): Promise<LocalValue[] | null> {
+  const secondsOf = ({ setAtMs }: LocalValue): number =>
+    Math.max(0, Math.ceil((nowMs - setAtMs) / 1000));
+  return askForBits(client, 'gone', filter, values, secondsOf);
+}
+
+/**
+ * When the centre's values were set or deleted.
+ * @param topics at most 8, to which the client is subscribed
+ */
+export async function askAges(client: Client, topics: readonly string[]): Promise<Age[]> {
+  const answers = await ask(
+    client,
+    topics.map(topic => `age ${topic}`),
+  );
+  return answers.map(([word, seconds, ...via]) => ({
+    ageMs: 1000 * Number(seconds),
+    deletedVia: word === 'gone' ? via.join(' ') : undefined,
+  }));
+}
+
+/** Sends an entry for each value, and returns those for which the answer to the question has a bit. */
+async function askForBits(
+  client: Client,
+  verb: string,
+  filter: string,
+  values: readonly LocalValue[],
+  numberOf: (value: LocalValue) => number,
 ): Promise<LocalValue[] | null> {
   const roomBytes = questionRoomOf(client)!;
   const count = Math.max(1, Math.min(entriesPerQuestion, Math.floor(roomBytes / entryBytes)));
   for (let start = 0; start < values.length; start += count) {
     const part = values.slice(start, start + count);
     const entries = Buffer.alloc(8 * part.length);
-    for (const [at, { topic, checksum }] of part.entries()) {
-      entries.writeUInt32BE(crc32(topic), 8 * at);
-      entries.writeUInt32BE(checksum, 8 * at + 4);
+    for (const [at, value] of part.entries()) {
+      entries.writeUInt32BE(crc32(value.topic), 8 * at);
+      entries.writeUInt32BE(numberOf(value), 8 * at + 4);
     }
     await ask(client, [`have ${entries.toString('base64')}`]);
   }
-  const [word, text = ''] = await askAbout(client, 'send', filter);
+  const [word, text = ''] = await askAbout(client, verb, filter);
   const bits = Buffer.from(text, 'base64');
   return word === 'ok' ? values.filter((_, at) => bits[at >> 3] & (1 << (at & 7))) : null;
-}
-
-/**
- * Upper bounds on the ages of the centre's values, in milliseconds; NaN where the centre does not know.
- * @param topics at most 8, to which the client is subscribed
- */
-export async function askAgesMs(client: Client, topics: readonly string[]): Promise<number[]> {
-  const answers = await ask(
-    client,
-    topics.map(topic => `age ${topic}`),
-  );
-  return answers.map(([, seconds]) => 1000 * Number(seconds));
 }
 
 async function askAbout(client: Client, verb: string, filter: string): Promise<string[]> {

@@ -87,16 +87,12 @@ class SiteRun {
     const isShared = topic.startsWith('both');
     const isAtSite = isShared ? random.chance(0.5) : topic.startsWith('up');
     const value = random.chance(0.25) ? '' : text;
-    const isSharedDeletion = isShared && !isAtSite && value === '';
-    // A site cannot tell a missed deletion of its own value from a loss at the centre, and keeps the value.
-    const fields = { qos: random.pick([isSharedDeletion ? 1 : 0, 1] as const), retain: true };
+    const fields = { qos: random.pick([0, 1] as const), retain: true };
     if (isShared) await clock.advance(writersApartMs);
     if (isAtSite) this.#writtenAt.get(topic)!.push(this.#second);
     if (isAtSite) await site.publish(topic, value, fields);
     else await centre.publish(`site7/${topic}`, value, fields);
     this.#newest.set(topic, value);
-    // A deletion leaves no trace, so an older value from the site's backlog wins over it.
-    if (isSharedDeletion) this.#newest.delete(topic);
     // The refill of a restored centre replaces a value that is written while the site asks for it.
     const mayMeetRefill = this.#hasRestored && this.#restored === centre;
     if (isShared && !isAtSite && mayMeetRefill) this.#newest.delete(topic);
@@ -119,13 +115,11 @@ class SiteRun {
     const isCentre = this.#restored === this.#pair.centre;
     await this.#restored!.restore(backup);
     this.#hasRestored = true;
-    for (const [topic, value] of this.#newest) {
+    for (const topic of this.#newest.keys()) {
       // A site knows only the second of a value, so it cannot order two on both sides of its backup.
       const lastTwo = this.#writtenAt.get(topic)!.slice(-2);
       const isTied = lastTwo.filter(second => second === this.#backupSecond).length === 2;
-      const isLost = isCentre ? !topic.startsWith('up') : isTied;
-      // A restore brings deleted values back, unless only the other side writes their topic.
-      if (isLost || (value === '' && !topic.startsWith('down'))) this.#newest.delete(topic);
+      if (isCentre ? !topic.startsWith('up') : isTied) this.#newest.delete(topic);
     }
   }
 
@@ -134,8 +128,8 @@ class SiteRun {
     for (const topic of topics) {
       const value = centre.valueOf(`site7/${topic}`);
       equal(value, this.#newest.get(topic) ?? value, `${topic} is not the newest at the centre`);
-      // A site does not read the topics that only go up, so a restore may leave them different.
-      if (!(this.#hasRestored && topic.startsWith('up')))
+      // A site does not read the topics that only go up, so its restore may leave them different.
+      if (!(this.#hasRestored && this.#restored === site && topic.startsWith('up')))
         equal(site.valueOf(topic), value, `${topic} differs at the site`);
     }
   }

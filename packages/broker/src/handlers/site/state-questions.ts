@@ -8,7 +8,10 @@
  *     sum FILTER     ok SUM       the sum of all matching values; `busy` while older messages are unsent
  *     have ENTRIES   ok           notes values that the site has, in base64: two checksums for each
  *     send FILTER    ok BITS      sends the other values; a set bit is an entry whose topic has no value
- *     age TOPIC      ok SECONDS   the time since the second in which the value was set; `ok` alone if unknown
+ *     gone FILTER    ok BITS      a set bit is an entry whose topic was deleted since; such an entry has
+ *                                 the value's age in seconds in place of the second checksum
+ *     age TOPIC      ok SECONDS   the time since the second in which the value was set; `ok` alone if unknown,
+ *                                 or `gone SECONDS VIA` with the age and the loop mark of its deletion
  *
  * The session must be subscribed to FILTER or TOPIC, so the access rules apply. Otherwise the answer
  * is `unknown`, or `forbidden` for a suspended subscription. docs/adr/0038-sites.md has the reasons.
@@ -17,6 +20,7 @@ import { crc32 } from 'node:zlib';
 import { PacketType, type SubscribePacket, type UserProperty } from '@godwit/protocol';
 import type { Connection } from '../../connection/connection.ts';
 import type { Message } from '../../message/message.ts';
+import { type Deletion, walkDeletions } from '../../publishing/deletions.ts';
 import { type WalkContext, walkRetained } from '../../publishing/walk-retained.ts';
 import { mountFilter } from '../../routing/mount-point.ts';
 import type { RetainedWalk } from '../../routing/other-homes.ts';
@@ -95,6 +99,7 @@ async function answer(
   if (verb === 'check') return 'ok';
   if (verb === 'sum') return await sumOf(context, connection, subscription);
   if (verb === 'send') return await sendOthers(context, connection, subscription);
+  if (verb === 'gone') return await goneSince(context, connection, subscription);
   return verb === 'age' ? await ageOf(context, connection, subscription) : 'unknown';
 }
 
@@ -133,9 +138,6 @@ async function sendOthers(
     absent.delete(entryOf(connection, message)[0]),
   );
   if (!isWhole || !isAttached(connection)) return 'busy';
-  const bits = Buffer.alloc(Math.ceil(entries.length / 8));
-  for (const [at, [topic]] of entries.entries())
-    if (absent.has(topic)) bits[at >> 3] |= 1 << (at & 7);
   const known = new Map(entries);
   const isKnown = (message: Message): boolean => {
     const [topic, value] = entryOf(connection, message);
@@ -143,7 +145,28 @@ async function sendOthers(
   };
   const { receiver: session, filter } = subscription;
   session.sendRetained(subscription, without(retainedWalk(session, filter), isKnown));
-  return `ok ${bits.toString('base64')}`;
+  return `ok ${bitsOf(entries, ([topic]) => absent.has(topic))}`;
+}
+
+async function goneSince(
+  context: WalkContext,
+  connection: Connection,
+  { filter }: Subscription<Session>,
+): Promise<string> {
+  const entries = askers.get(connection)!.splice(0);
+  const nowMs = context.clock.calendarMs();
+  const agesMs = new Map<number, number>();
+  const note = ({ topic, atMs }: Deletion): void =>
+    void agesMs.set(crc32(topic.slice(connection.mountPoint.length)), nowMs - atMs);
+  if (!(await walkDeletions(context, filter, note, whileServed(connection)))) return 'busy';
+  return `ok ${bitsOf(entries, ([topic, seconds]) => (agesMs.get(topic) ?? Infinity) <= 1000 * seconds)}`;
+}
+
+/** One bit for each entry, in base64. */
+function bitsOf(entries: readonly Entry[], isSet: (entry: Entry) => boolean): string {
+  const bits = Buffer.alloc(Math.ceil(entries.length / 8));
+  for (const [at, entry] of entries.entries()) if (isSet(entry)) bits[at >> 3] |= 1 << (at & 7);
+  return bits.toString('base64');
 }
 
 async function ageOf(
@@ -151,12 +174,18 @@ async function ageOf(
   connection: Connection,
   subscription: Subscription<Session>,
 ): Promise<string> {
-  let setAtSeconds = 0;
-  await visitValues(context, connection, subscription, message => {
-    setAtSeconds = message.retainedAtSeconds;
+  const secondsSince = (atMs: number): string =>
+    (Math.max(0, context.clock.calendarMs() - atMs) / 1000).toFixed(3);
+  let text: string | undefined;
+  const isWhole = await visitValues(context, connection, subscription, ({ retainedAtSeconds }) => {
+    text = retainedAtSeconds === 0 ? 'ok' : `ok ${secondsSince(1000 * retainedAtSeconds)}`;
   });
-  const seconds = Math.max(0, context.clock.calendarMs() / 1000 - setAtSeconds);
-  return setAtSeconds === 0 ? 'ok' : `ok ${seconds.toFixed(3)}`;
+  const note = ({ atMs, via }: Deletion): void => {
+    text = `gone ${secondsSince(atMs)} ${via}`;
+  };
+  if (isWhole && text === undefined)
+    await walkDeletions(context, subscription.filter, note, whileServed(connection));
+  return text ?? 'ok';
 }
 
 /** @returns false if a home is down, or the connection has ended */
@@ -166,7 +195,11 @@ function visitValues(
   { filter }: Subscription<Session>,
   visit: (message: Message) => void,
 ): Promise<boolean> {
-  return walkRetained(context, filter, visit, isBlocked => !isBlocked && isAttached(connection));
+  return walkRetained(context, filter, visit, whileServed(connection));
+}
+
+function whileServed(connection: Connection): (isBlocked: boolean) => boolean {
+  return isBlocked => !isBlocked && isAttached(connection);
 }
 
 /** The walk without the messages for which `isLeftOut` holds. */
