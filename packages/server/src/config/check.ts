@@ -7,7 +7,6 @@ import {
   withWildcards,
 } from '@godwit/broker/internal';
 import { nearest } from '@godwit/runtime';
-import type { z } from 'zod';
 import { adminFaults, clusterAdminFaults } from './checks/admin-rules.ts';
 import { clusterIssues } from './checks/cluster-rules.ts';
 import { databaseFaults } from './checks/database-rules.ts';
@@ -21,25 +20,23 @@ import { ConfigError, type ConfigIssue } from './config-error.ts';
 import { isNetwork } from './is-network.ts';
 import type { Layers } from './layers.ts';
 import { expandHomePaths, pathsIn } from './path-keys.ts';
-import { configSchema } from './schema.ts';
+import { readConfig, type SchemaIssue } from './schema.ts';
 import { expectation, nodeAt, type Path } from './schema-node.ts';
 import { hidden, shownValue } from './shown-config.ts';
 
 const shownLengthMax = 60;
 /** Upper bound on the names listed in an error message. */
 const listedMax = 32;
-/** Compiling the schema would take longer than the few checks of a configuration. */
-const once = { jitless: true };
 
 /** @throws ConfigError listing every issue */
 export async function checkConfig(layers: Layers, skipsListeners = false): Promise<Config> {
   expandHomePaths(layers.value);
-  const { success, data, error } = configSchema.safeParse(layers.value, once);
-  const faults = (error?.issues ?? [])
-    .flatMap(issue => faultsOf(issue, layers.value))
+  const { config: data, issues: misfits } = readConfig(layers.value);
+  const faults = misfits
+    .map(issue => faultOf(issue, layers.value))
     .map(({ path, message }) => ({ place: layers.placeOf(path), message }));
   faults.push(...escapedPathIssues(layers));
-  if (success) {
+  if (data !== undefined) {
     if (!skipsListeners) faults.push(...listenerIssues(data, layers));
     faults.push(...securityIssues(data, layers));
     if (!skipsListeners) faults.push(...unboundLoginIssues(data, layers));
@@ -66,7 +63,7 @@ export async function checkConfig(layers: Layers, skipsListeners = false): Promi
     }
   }
   const issues = [...layers.issues, ...faults];
-  if (!success || issues.length > 0) throw new ConfigError(issues);
+  if (data === undefined || issues.length > 0) throw new ConfigError(issues);
   return data;
 }
 
@@ -82,9 +79,9 @@ interface SchemaFault {
  */
 export function checkTable(list: string, table: object): { value?: object; faults: SchemaFault[] } {
   const given = { [list]: [table] };
-  const { data, error } = configSchema.safeParse(given, once);
-  if (error === undefined) return { value: valueAt(data, [list, '0']) as object, faults: [] };
-  return { faults: error.issues.flatMap(issue => faultsOf(issue, given, 2)) };
+  const { config, issues } = readConfig(given);
+  if (config !== undefined) return { value: valueAt(config, [list, '0']) as object, faults: [] };
+  return { faults: issues.map(issue => faultOf(issue, given, 2)) };
 }
 
 /** The error message for an unknown key. */
@@ -187,17 +184,11 @@ function adminIssues(config: Config, layers: Layers): ConfigIssue[] {
 }
 
 /** @param hiddenSteps the number of steps at the start of a path that messages leave out */
-function faultsOf(issue: z.core.$ZodIssue, given: object, hiddenSteps = 0): SchemaFault[] {
-  const path = issue.path.map(String);
+function faultOf({ path, isUnknownKey }: SchemaIssue, given: object, hiddenSteps = 0): SchemaFault {
   const shownPath = path.slice(hiddenSteps);
-  if (issue.code === 'unrecognized_keys') {
-    return issue.keys.map(key => ({
-      path: [...path, key],
-      message: unknownKey([...path, key], [...shownPath, key].join('.')),
-    }));
-  }
+  if (isUnknownKey) return { path, message: unknownKey(path, shownPath.join('.')) };
   const node = nodeAt(path);
-  const expected = node === undefined ? issue.message : `expected ${expectation(node)}`;
+  const expected = node === undefined ? 'that is not valid' : `expected ${expectation(node)}`;
   const value = valueAt(given, path);
   const found = node?.secret === true ? hidden : shown(value);
   const plural = `${path.at(-1)}s`;
@@ -205,7 +196,7 @@ function faultsOf(issue: z.core.$ZodIssue, given: object, hiddenSteps = 0): Sche
   const lacksQuotes = typeof value === 'number' && node?.enum?.includes(`${value}`);
   const hint = hasPlural ? `; did you mean ${plural}?` : lacksQuotes ? '; put it in quotes' : '';
   const message = `${shownPath.join('.')} is ${found}; ${expected}${hint}`;
-  return [{ path, message }];
+  return { path, message };
 }
 
 function valueAt(value: unknown, path: Path): unknown {

@@ -1,11 +1,9 @@
 /** Renders the configuration in use, or an annotated reference, as TOML. */
 
 import { stringify } from 'smol-toml';
-import { z } from 'zod';
 import type { Config } from './config.ts';
 import { defaultConfig } from './config.ts';
 import { fieldTexts } from './field-texts.ts';
-import { configSchema } from './schema.ts';
 import { expectation, rootNode, type SchemaNode, sectionOf } from './schema-node.ts';
 import { shownConfig } from './shown-config.ts';
 
@@ -43,7 +41,7 @@ export function referenceToml(): string {
 
 /** The whole schema, for editors and other programs. */
 export function configJsonSchema(): object {
-  return z.toJSONSchema(configSchema, { io: 'input' });
+  return { $schema: 'https://json-schema.org/draft/2020-12/schema', ...rootNode };
 }
 
 function entry(key: string, node: SchemaNode, text: string): string {

@@ -7,7 +7,7 @@ import { type Config, defaultConfig } from './config.ts';
 import { ConfigError } from './config-error.ts';
 import type { ConfigSources } from './config-sources.ts';
 import { loadConfig } from './load-config.ts';
-import { configSchema } from './schema.ts';
+import { readConfig } from './schema.ts';
 
 suite('loadConfig', () => {
   const { folder } = new Fixture({ after });
@@ -36,7 +36,7 @@ suite('loadConfig', () => {
   test('is the defaults when nothing is given, with and without the schema', async () => {
     deepEqual(await loadConfig({}), defaultConfig);
     deepEqual(await load(''), defaultConfig);
-    deepEqual(configSchema.parse({}), defaultConfig);
+    deepEqual(readConfig({}).config, defaultConfig);
   });
 
   test('takes each source before the one that it overrides', async () => {

@@ -1,12 +1,11 @@
 /**
- * The schema as a queryable tree, always derived from the schema itself. It finds the node at a
+ * The tables of keys as a JSON Schema. This module finds the node at a
  * path, describes the expected value, and converts environment and command line strings.
  */
-import { z } from 'zod';
-import { configSchema } from './schema.ts';
+import type { Key, KeyType } from '@godwit/runtime/config-keys';
+import { configType, type Path } from './schema.ts';
 
-/** Names of keys and, in arrays, decimal indexes. */
-export type Path = readonly string[];
+export type { Path };
 
 /** The part of JSON Schema that the configuration uses. */
 export interface SchemaNode {
@@ -30,19 +29,53 @@ export interface SchemaNode {
   readonly secret?: boolean;
 }
 
-const sections = new Map<string, SchemaNode>();
+/** The schema of the whole configuration. */
+export const rootNode: SchemaNode = nodeOf(configType);
 
-/** The schema of the whole configuration. A section is converted when it is first read. */
-export const rootNode: SchemaNode = { type: 'object', properties: {}, additionalProperties: false };
-for (const [name, schema] of Object.entries((configSchema as unknown as z.ZodObject).shape)) {
-  const get = (): SchemaNode => {
-    if (!sections.has(name)) {
-      const { $schema: _, ...node } = z.toJSONSchema(schema, { io: 'input' });
-      sections.set(name, node as SchemaNode);
+function nodeOf(
+  type: KeyType,
+  { help = type.help, default: fallback }: Partial<Key> = {},
+): SchemaNode {
+  return {
+    ...(help !== undefined && { description: help }),
+    ...(fallback !== undefined && { default: fallback }),
+    ...fieldsOf(type),
+    ...(type.isSecret && { secret: true }),
+  } as SchemaNode;
+}
+
+function fieldsOf(type: KeyType): object {
+  switch (type.kind) {
+    case 'boolean':
+      return { type: 'boolean' };
+    case 'integer':
+    case 'number':
+      return { type: type.kind, minimum: type.min, maximum: type.max };
+    case 'text':
+      return { type: 'string', minLength: type.min, maxLength: type.max };
+    case 'httpUrl':
+      return { type: 'string', format: 'uri', maxLength: type.max };
+    case 'word':
+      return { type: 'string', enum: type.words };
+    case 'either':
+      return { anyOf: type.types.map(one => nodeOf(one)) };
+    case 'list': {
+      const least = type.min !== undefined && { minItems: type.min };
+      return { type: 'array', items: nodeOf(type.item), ...least, maxItems: type.max };
     }
-    return sections.get(name)!;
-  };
-  Object.defineProperty(rootNode.properties, name, { get, enumerable: true });
+    case 'map':
+      return { type: 'object', additionalProperties: nodeOf(type.item) };
+    case 'table': {
+      const keys = Object.entries(type.keys);
+      const required = keys.filter(([, key]) => key.isRequired).map(([name]) => name);
+      return {
+        type: 'object',
+        properties: Object.fromEntries(keys.map(([name, key]) => [name, nodeOf(key.type, key)])),
+        ...(required.length > 0 && { required }),
+        additionalProperties: false,
+      };
+    }
+  }
 }
 
 /** Returns the schema node at `path`; undefined for an unknown key. */

@@ -1,57 +1,116 @@
-/** Derives the schema that validates a configuration from the tables of keys in `sections`. */
-import { type Key, type KeyType, table } from '@godwit/runtime/config-keys';
-import { z } from 'zod';
+/**
+ * Checks a configuration against the tables of keys in `sections`, and fills in their defaults. A
+ * validation library would take a fifth of a small broker's memory for this.
+ */
+import { type Key, type KeyTable, type KeyType, table } from '@godwit/runtime/config-keys';
 import type { Config } from './config.ts';
 import { sections } from './config-sections.ts';
 
-export const configSchema = schemaOfType(table(sections)) as z.ZodType<Config>;
+/** Names of keys and, in arrays, decimal indexes. */
+export type Path = readonly string[];
 
-function schemaOfKey({ type, default: fallback, staysUnset, isRequired, help }: Key): z.ZodType {
-  let schema = schemaOfType(type);
-  // Unlike `default`, `prefault` parses its value, which fills in the defaults of a table's keys.
-  const hasTable = [fallback].flat().some(one => typeof one === 'object');
-  if (hasTable) schema = schema.prefault(fallback);
-  else if (staysUnset) schema = schema.optional().meta({ default: fallback });
-  else if (fallback !== undefined) schema = schema.default(fallback);
-  else if (!isRequired) schema = schema.optional();
-  return annotated(schema, type.isSecret, help);
+/** The place of a value that is wrong or missing, or of an unknown key. */
+export interface SchemaIssue {
+  readonly path: Path;
+  readonly isUnknownKey?: true;
 }
 
-function schemaOfItem(type: KeyType): z.ZodType {
-  return annotated(schemaOfType(type), type.isSecret, type.help);
+export const configType: KeyType = table(sections);
+
+/** @returns `config` only if there is no issue */
+export function readConfig(given: object): { config?: Config; issues: SchemaIssue[] } {
+  const issues: SchemaIssue[] = [];
+  const config = read(configType, given, [], issues) as Config;
+  return issues.length === 0 ? { config, issues } : { issues };
 }
 
-function annotated(schema: z.ZodType, isSecret = false, help?: string): z.ZodType {
-  const marked = isSecret ? schema.meta({ secret: true }) : schema;
-  return help === undefined ? marked : marked.describe(help);
+function read(type: KeyType, given: unknown, path: Path, issues: SchemaIssue[]): unknown {
+  const readItem = (item: KeyType, value: unknown, name: string | number): unknown =>
+    read(item, value, [...path, `${name}`], issues);
+  if (type.kind === 'list' && Array.isArray(given)) {
+    const items = given.map((value, at) => readItem(type.item, value, at));
+    if (items.length < (type.min ?? 0) || items.length > type.max) issues.push({ path });
+    return items;
+  }
+  if (type.kind === 'map' && isTable(given)) {
+    const entries = Object.entries(given).filter(([name]) => name !== '__proto__');
+    return Object.fromEntries(
+      entries.map(([name, value]) => [name, readItem(type.item, value, name)]),
+    );
+  }
+  if (type.kind === 'table' && isTable(given)) {
+    const { length } = issues;
+    const filled = readTable(type.keys, given, path, issues);
+    return type.complete && issues.length === length ? type.complete(filled as never) : filled;
+  }
+  if (!accepts(type, given)) issues.push({ path });
+  return type.kind === 'httpUrl' && typeof given === 'string' ? given.trim() : given;
 }
 
-function schemaOfType(type: KeyType): z.ZodType {
+function readTable(
+  keys: KeyTable,
+  given: Record<string, unknown>,
+  path: Path,
+  issues: SchemaIssue[],
+): object {
+  const filled: Record<string, unknown> = {};
+  for (const [name, key] of Object.entries(keys)) {
+    const value = given[name] === undefined ? fallbackOf(key) : given[name];
+    const isDefault = given[name] === undefined && !hasTable(value);
+    if (value === undefined ? key.isRequired : !isDefault)
+      filled[name] = read(key.type, value, [...path, name], issues);
+    else if (value !== undefined || name in given) filled[name] = value;
+  }
+  for (const name of Object.keys(given))
+    if (!Object.hasOwn(keys, name)) issues.push({ path: [...path, name], isUnknownKey: true });
+  return filled;
+}
+
+function fallbackOf({ default: fallback, staysUnset }: Key): unknown {
+  return staysUnset ? undefined : structuredClone(fallback);
+}
+
+/** A default with tables is read like a given value, which fills in the defaults of their keys. */
+function hasTable(value: unknown): boolean {
+  return [value].flat().some(isTable);
+}
+
+function isTable(value: unknown): value is Record<string, unknown> {
+  return (
+    typeof value === 'object' && value !== null && !Array.isArray(value) && !(value instanceof Date)
+  );
+}
+
+/** For the types that fill in nothing. */
+function accepts(type: KeyType, given: unknown): boolean {
   switch (type.kind) {
     case 'boolean':
-      return z.boolean();
+      return typeof given === 'boolean';
     case 'integer':
-      return z.int().min(type.min).max(type.max);
     case 'number':
-      return z.number().min(type.min).max(type.max);
+      return (
+        (type.kind === 'integer' ? Number.isSafeInteger(given) : Number.isFinite(given)) &&
+        (given as number) >= type.min &&
+        (given as number) <= type.max
+      );
     case 'text':
-      return z.string().min(type.min).max(type.max);
+      return typeof given === 'string' && given.length >= type.min && given.length <= type.max;
     case 'httpUrl':
-      return z.url({ protocol: /^https?$/ }).max(type.max);
+      return (
+        typeof given === 'string' &&
+        given.length <= type.max &&
+        /^\s*https?:\/\//i.test(given) &&
+        URL.canParse(given)
+      );
     case 'word':
-      return z.enum(type.words);
+      return type.words.includes(given as string);
     case 'either':
-      return z.union(type.types.map(schemaOfType));
-    case 'list': {
-      const items = z.array(schemaOfItem(type.item));
-      return (type.min === undefined ? items : items.min(type.min)).max(type.max);
-    }
-    case 'map':
-      return z.record(z.string(), schemaOfItem(type.item));
-    case 'table': {
-      const entries = Object.entries(type.keys).map(([name, key]) => [name, schemaOfKey(key)]);
-      const object = z.strictObject(Object.fromEntries(entries));
-      return type.complete ? object.transform(given => type.complete!(given as never)) : object;
-    }
+      return type.types.some(one => {
+        const issues: SchemaIssue[] = [];
+        read(one, given, [], issues);
+        return issues.length === 0;
+      });
+    default:
+      return false;
   }
 }

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { suite, test } from 'node:test';
 import { parse } from 'smol-toml';
-import { configSchema } from '../schema.ts';
+import { readConfig } from '../schema.ts';
 import { type MappedConf, mapMosquittoConf, type SecurityFiles } from './mosquitto-conf.ts';
 import { parseMosquittoConf } from './parse-conf.ts';
 import { confLines } from './read-conf.ts';
@@ -12,7 +12,7 @@ const map = (text: string, files: SecurityFiles = {}): MappedConf =>
 function mapped(...lines: readonly string[]): { [key: string]: unknown } {
   const { toml } = map(lines.join('\n'));
   const value = parse(toml);
-  configSchema.parse(value);
+  assert.deepEqual(readConfig(value).issues, []);
   return structuredClone(value);
 }
 
@@ -217,7 +217,7 @@ suite('mapMosquittoConf', () => {
     for (const text of ['pasword_file /p', 'plugin x.so', 'acl_file /a\nper_listener_settings 1']) {
       const value = parse(map(`${text}\nlistener 1\nallow_anonymous true`).toml);
       assert.deepEqual(value.listeners, []);
-      assert.equal(configSchema.safeParse(value).success, false);
+      assert.equal(readConfig(value).config, undefined);
     }
   });
 
