@@ -77,7 +77,7 @@ export class Acl {
     const facts = this.#factsOf(known);
     const [username] = facts.user;
     const skipsPatterns = isMosquitto && /[+#]/.test(known.clientId + (username ?? ''));
-    this.#stages ??= this.#options.stages.map(rules => new RuleIndex(rules, RuleOrigin.file));
+    this.#stages ??= this.#options.stages.map(rules => RuleIndex.ofFile(rules));
     const stages = this.#stages
       .slice(0, skipsPatterns ? 1 : undefined)
       .map(index => index.about(facts));

@@ -116,10 +116,27 @@ export class RuleIndex {
   readonly #origin: RuleOrigin;
   readonly #attributeNames = new Set<string>();
   readonly #prefixLengths = new Set<number>();
+  #fileRules: readonly AclRule[] = [];
+  /** By user, the places of those `#fileRules` that are in no group yet. */
+  readonly #unindexed = new Map<string, number[]>();
 
   constructor(rules: readonly AclRule[] = [], origin: RuleOrigin = RuleOrigin.ruleSet) {
     this.#origin = origin;
     this.set('', rules);
+  }
+
+  /**
+   * An index that only answers {@link about}. The rules for a single user wait until that user comes,
+   * because a file with a whole fleet would hold up all clients.
+   */
+  static ofFile(rules: readonly AclRule[]): RuleIndex {
+    const index = new RuleIndex([], RuleOrigin.file);
+    index.#fileRules = rules;
+    for (const [at, rule] of rules.entries()) {
+      if (rule.user?.length === 1) entryOf(index.#unindexed, rule.user[0], () => []).push(at);
+      else index.#add(index.#indexed(rule, at, ''));
+    }
+    return index;
   }
 
   /** All rules, by the name of their rule set. */
@@ -140,9 +157,7 @@ export class RuleIndex {
   set(setName: string, rules: readonly AclRule[]): void {
     const old = this.#sets.get(setName) ?? [];
     const added = rules.map((rule, at) => this.#indexed(rule, at, setName));
-    for (const one of added) {
-      entryOf(this.#byConditions, conditionsOf(one.rule), () => this.#newGroup(one.rule)).add(one);
-    }
+    for (const one of added) this.#add(one);
     for (const one of old) this.#remove(one);
     if (added.length === 0) this.#sets.delete(setName);
     else this.#sets.set(setName, added);
@@ -150,6 +165,11 @@ export class RuleIndex {
 
   /** The groups whose conditions the client meets. */
   about(facts: ClientFacts): RuleGroup[] {
+    for (const user of facts.user) {
+      for (const at of this.#unindexed.get(user) ?? [])
+        this.#add(this.#indexed(this.#fileRules[at], at, ''));
+      this.#unindexed.delete(user);
+    }
     if (this.#groups.size === 0) return [];
     const keys = [''];
     for (const key of nameKeys) for (const name of facts[key]) keys.push(`${key} ${name}`);
@@ -171,6 +191,10 @@ export class RuleIndex {
       return { topic, levels: isFixed ? topic.split('/') : null, rule, rank, setName };
     });
     return { rule, filters };
+  }
+
+  #add(one: IndexedRule): void {
+    entryOf(this.#byConditions, conditionsOf(one.rule), () => this.#newGroup(one.rule)).add(one);
   }
 
   #remove(one: IndexedRule): void {
