@@ -31,16 +31,18 @@ export class RouteTree<T> {
   /** The values of all filters that match a valid topic name; a filter matches itself as well. */
   match(topic: string): T[] {
     const found: T[] = [];
-    const take = (level?: Level<T>): void => level?.routes.forEach(route => void found.push(route));
     let reached = [this.#root];
-    for (const name of topic.split('/')) {
+    for (let start = 0; start <= topic.length && reached.length > 0;) {
+      const slash = topic.indexOf('/', start);
+      const name = topic.slice(start, slash < 0 ? undefined : slash);
+      start += name.length + 1;
       const next: Level<T>[] = [];
       for (const level of reached) {
         const exact = level.get(name);
         if (exact) next.push(exact);
         // [MQTT-4.7.2-1] A leading wildcard does not match a leading '$'.
         if (level === this.#root && name[0] === '$') continue;
-        take(level.get('#'));
+        take(level.get('#'), found);
         const any = level.get('+');
         if (any) next.push(any);
       }
@@ -48,8 +50,8 @@ export class RouteTree<T> {
     }
     // '#' also matches its parent level.
     for (const level of reached) {
-      take(level);
-      take(level.get('#'));
+      take(level, found);
+      take(level.get('#'), found);
     }
     return found;
   }
@@ -63,4 +65,8 @@ export class RouteTree<T> {
       return level;
     });
   }
+}
+
+function take<T>(level: Level<T> | undefined, found: T[]): void {
+  if (level) for (const route of level.routes) found.push(route);
 }

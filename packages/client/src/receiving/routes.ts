@@ -38,11 +38,14 @@ interface Matches {
   readonly inboxes: ReadonlySet<Inbox>;
 }
 
+const noMatches: Matches = { routes: [], inboxes: new Set() };
+
 export class Routes {
   readonly feeds: FeedRoutes<Route> = new FeedRoutes();
   readonly #tree: RouteTree<Route> = new RouteTree();
   /** The matches by topic. Cleared when a filter is added or removed. */
   readonly #cache: Map<string, Matches> = new Map();
+  #last: Matches = noMatches;
   /** The latest routes that were unsubscribed, oldest first. */
   readonly #ended: Route[] = [];
   readonly #endedTree: RouteTree<Route> = new RouteTree();
@@ -59,19 +62,19 @@ export class Routes {
   add(route: Route): void {
     this.#tree.add(route.path, route);
     this.feeds.add(route);
-    this.#cache.clear();
+    this.#forgetMatches();
   }
 
   delete(route: Route): void {
     this.#tree.delete(route.path, route);
     this.feeds.delete(route);
-    this.#cache.clear();
+    this.#forgetMatches();
   }
 
   /** Ends a route. Its inbox still gets the backlog that no other subscription takes. */
   end(route: Route): void {
     this.#tree.delete(route.path, route);
-    this.#cache.clear();
+    this.#forgetMatches();
     this.#endedTree.add(topicsOf(route), route);
     if (this.#ended.push(route) <= endedFiltersMax) return;
     const oldest = this.#ended.shift()!;
@@ -164,11 +167,20 @@ export class Routes {
     return inboxesOf(stillRead.length > 0 ? stillRead : ended.slice(-1));
   }
 
+  #forgetMatches(): void {
+    this.#cache.clear();
+    this.#last = noMatches;
+  }
+
   #matches(topic: string): Matches {
     let matches = this.#cache.get(topic);
     if (!matches) {
       const routes = this.#tree.match(topic);
-      matches = { routes, inboxes: inboxesOf(routes) };
+      // Most topics have the same routes as the one before.
+      const { routes: before } = this.#last;
+      if (routes.length !== before.length || routes.some((route, at) => route !== before[at]))
+        this.#last = { routes, inboxes: inboxesOf(routes) };
+      matches = this.#last;
       // A fleet sends in turn, so a full cache that made room would never be of use.
       if (this.#cache.size < cachedTopicsMax && topic.length < cachedTopicLengthMax)
         this.#cache.set(topic, matches);
