@@ -23,7 +23,9 @@ const textLengthMax = 100;
 const hourMs = 3_600_000;
 const dayMs = 86_400_000;
 const zonesMax = 100;
-const zoneFormats = new Map<string, Intl.DateTimeFormat>();
+/** For each zone, its format and its offsets at the latest midnights of UTC that were asked for. */
+const zones = new Map<string, { format: Intl.DateTimeFormat; offsets: Map<number, number> }>();
+const midnightsMax = 1000;
 
 const months =
   'january february march april may june july august september october november december'.split(
@@ -115,18 +117,28 @@ export function instantMs(shown: ShownTime, defaultZone?: string): number {
 
 /** The offset of an abbreviation such as `CST` in `zone`; null if that zone does not use it. */
 function localOffsetMs(name: string, zone = ''): number | null {
-  const hours = localAbbreviations.find(([zones]) => zones.test(zone))?.[1][name.toUpperCase()];
+  const hours = localAbbreviations.find(([names]) => names.test(zone))?.[1][name.toUpperCase()];
   return hours === undefined ? null : hours * hourMs;
 }
 
-function offsetAt(zone: string, atMs: number): number {
-  let format = zoneFormats.get(zone);
-  if (format === undefined) {
-    format = new Intl.DateTimeFormat('en', { timeZone: zone, timeZoneName: 'longOffset' });
-    if (zoneFormats.size >= zonesMax) zoneFormats.clear();
-    zoneFormats.set(zone, format);
+/** Formatting is slow, so only a day on which the clocks change needs it for each time. */
+function offsetAt(name: string, atMs: number): number {
+  let zone = zones.get(name);
+  if (zone === undefined) {
+    const format = new Intl.DateTimeFormat('en', { timeZone: name, timeZoneName: 'longOffset' });
+    if (zones.size >= zonesMax) zones.clear();
+    zone = { format, offsets: new Map() };
+    zones.set(name, zone);
   }
-  return offsetMs(format.format(atMs));
+  const { format, offsets } = zone;
+  const atMidnight = (day: number): number => {
+    if (offsets.size >= midnightsMax) offsets.clear();
+    if (!offsets.has(day)) offsets.set(day, offsetMs(format.format(day * dayMs)));
+    return offsets.get(day)!;
+  };
+  const day = Math.floor(atMs / dayMs);
+  const offset = atMidnight(day);
+  return offset === atMidnight(day + 1) ? offset : offsetMs(format.format(atMs));
 }
 
 /** @param text ends with an offset such as `+05:45`; any other text is 0 */
