@@ -39,6 +39,8 @@ import { PublishPermission } from './publish-permission.ts';
 import { PublishRoutes, type RoutesContext } from './publish-routes.ts';
 import { PublishSteps } from './publish-steps.ts';
 
+const spaceBytes = 32 * 1024;
+
 export interface PublishContext extends AcceptanceContext, ControlContext, RoutesContext {
   readonly features: Features;
   readonly checkPayloadFormat: boolean;
@@ -62,6 +64,8 @@ export class PublishHandler {
   readonly #acceptance: PublishAcceptance;
   /** Reused for every PUBLISH, which is safe because routing is synchronous. */
   readonly #live: Message;
+  /** Holds the live message if its packet has another topic. Like a packet's bytes, it is soon used again. */
+  #space: Uint8Array | undefined;
   /** Reused to parse every PUBLISH. */
   readonly #view: PublishView;
 
@@ -254,7 +258,10 @@ export class PublishHandler {
     // The packet's bytes still hold the topics from before a rewrite or a mount point.
     if (view.topicAlias === 0 && route === connection.route && mountPoint === '')
       message.setView(view, route.topic, client.clientId, reader.start, isMqtt5);
-    else message.setWithTopic(view, route.topic, route.topicBytes, client.clientId);
+    else {
+      this.#space ??= Buffer.allocUnsafeSlow(spaceBytes);
+      message.setWithTopic(view, route.topic, route.topicBytes, client.clientId, this.#space);
+    }
     if (mountPoint !== '' && view.propertiesEnd > view.propertiesStart)
       message = reencoded(connection, message);
     message = withoutForgedGap(message);

@@ -146,15 +146,22 @@ export class Message implements PublishParts {
 
   /**
    * Copies a PUBLISH with another topic, and without its Topic Alias, which is valid on one connection only.
+   * @param space memory for the copy, if it fits
    */
-  setWithTopic(view: PublishView, topic: string, topicBytes: Uint8Array, publisher: string): void {
+  setWithTopic(
+    view: PublishView,
+    topic: string,
+    topicBytes: Uint8Array,
+    publisher: string,
+    space: Uint8Array = none,
+  ): void {
     const { topicAliasAt, messageExpiryAt, propertiesStart, propertiesEnd } = view;
     const cutAt = topicAliasAt < 0 ? propertiesEnd : topicAliasAt;
     const cutBytes = topicAliasAt < 0 ? 0 : aliasBytes;
     const topicEnd = topicBytes.length;
     const payloadStart = topicEnd + propertiesEnd - propertiesStart - cutBytes;
     const size = payloadStart + view.payloadEnd - view.payloadStart;
-    const bytes = Buffer.allocUnsafe(size);
+    const bytes = size <= space.length ? space : Buffer.allocUnsafe(size);
     copyBytes(topicBytes, 0, topicEnd, bytes, 0);
     copyBytes(view.bytes, propertiesStart, cutAt, bytes, topicEnd);
     copyBytes(

@@ -17,7 +17,9 @@ export function skippedProperty(count: number): Uint8Array {
 /** False if the packet certainly has no user property `skipped`. */
 export function mayHaveSkipped({ bytes, propertiesStart, propertiesEnd }: PublishParts): boolean {
   for (let at = propertiesStart; at + head.length < propertiesEnd; at += 1) {
-    if (bytes[at] === head[0] && head.every((byte, i) => bytes[at + i] === byte)) return true;
+    let same = 0;
+    while (same < head.length && bytes[at + same] === head[same]) same += 1;
+    if (same === head.length) return true;
   }
   return false;
 }
