@@ -39,7 +39,7 @@ export async function costOf({ pids, round }: Side): Promise<number> {
   const read = (): number => pids.reduce((sum, pid) => sum + processUsage(pid).cpuUs, endedUs());
   const before = read();
   const count = await round();
-  for (let last = 0; read() - last > 5000; await setTimeout(50)) last = read();
+  for (let last = 0; read() - last > 5000; await setTimeout(100)) last = read();
   return (read() - before) / count;
 }
 

@@ -48,13 +48,11 @@ export async function offlineClients(
   const { sessions, retained, clock } = context;
   const first = new TopItems<OfflineClient>(one => one.sinceMs ?? 0, descending, limit);
   const part = find.toLowerCase();
+  const hasPart = (text: string | null | undefined): boolean =>
+    text?.toLowerCase().includes(part) === true;
   let total = 0;
   const add = (one: OfflineClient): void => {
-    if (
-      ![one.clientId, one.username, one.address, one.mountPoint].some(text =>
-        text?.toLowerCase().includes(part),
-      )
-    )
+    if (part !== '' && ![one.clientId, one.username, one.address, one.mountPoint].some(hasPart))
       return;
     if (!isOfTenant(one, mountPoint) || isWanted?.(one) === false) return;
     total += 1;

@@ -1,5 +1,6 @@
 /** The topic and the JSON of a client's presence record. The field names are those of EMQX's events. */
 
+import { decodeUtf8 } from '@godwit/protocol/internal';
 import type { ClientInfo } from '../hooks/hook-types.ts';
 import type { MessageInit } from '../message/encode-message.ts';
 import type { LeaveReason } from '../session/departure.ts';
@@ -52,6 +53,7 @@ export function topicPartOf(name: string): string {
 /** The client identifier or qualified name that a topic below `$presence/` stands for. */
 export function clientIdOf(topic: string): string {
   const part = topic.slice(presencePrefix.length);
+  if (!part.includes('%')) return part;
   try {
     const [clientId, mountPoint] = part.split(mountPointEnd).reverse().map(decodeURIComponent);
     return qualifiedName(clientId, mountPoint);
@@ -78,7 +80,7 @@ export function parseRecord(
   name: string,
 ): PresenceRecord | null {
   try {
-    const record: PresenceRecord = JSON.parse(Buffer.from(payload).toString());
+    const record: PresenceRecord = JSON.parse(decodeUtf8(payload, 0, payload.length));
     if (record.clientid !== splitName(name)[0] || typeof record.online !== 'boolean') return null;
     const mountpoint = properties?.userProperties?.find(([key]) => key === 'mountpoint')?.[1];
     return mountpoint === undefined ? record : { ...record, mountpoint };

@@ -1,5 +1,5 @@
 /** Reads the presence records of this home's clients from all homes, without stalling the broker. */
-import { publishedMessage } from '../hooks/hook-arguments.ts';
+import { decodePublishProperties } from '@godwit/protocol/internal';
 import { clientIdOf, type PresenceRecord, parseRecord, presencePrefix } from './presence-record.ts';
 import type { WriterContext } from './record-writer.ts';
 
@@ -44,7 +44,15 @@ export async function walkRecords(
       const clientId = clientIdOf(value.topic);
       if (homes?.owns(clientId) ?? true) {
         const isOurs = value.publisher === '';
-        visit(value.topic, isOurs ? parseRecord(publishedMessage(value), clientId) : null);
+        visit(
+          value.topic,
+          isOurs
+            ? parseRecord(
+                { payload: value.payload, properties: decodePublishProperties(value) },
+                clientId,
+              )
+            : null,
+        );
       }
     }
     if (steps % stepsAtOnce === 0) await new Promise<void>(go => clock.defer(go));
