@@ -34,6 +34,7 @@ jobs:
           - bench -- history
           - bench -- client
           - bench -- client-cost
+          - bench -- every-feature
           - bench -- flows
           - bench -- remotes
           - bench -- database-storage

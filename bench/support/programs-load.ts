@@ -1,3 +1,4 @@
+/// <reference lib="esnext.temporal" />
 /** The Node programs of the benchmark of every feature. The first argument names one, and gets the others. */
 import { once } from 'node:events';
 import { createServer as createHttpServer } from 'node:http';

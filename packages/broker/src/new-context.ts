@@ -142,10 +142,8 @@ export function newContext(options: BrokerOptions): BrokerParts {
   const { random = systemRandom, hooks = {} } = options;
   const clock = new SteadyClock(options.clock ?? systemClock, options.downtimeDaysMax);
   const limits = resolveLimits(options.limits ?? {});
-  const newStrategy = sharedStrategy(
-    options.sharedStrategy ?? defaultPolicies.sharedStrategy,
-    limits.sharedPublishersMax,
-  );
+  const strategyName = options.sharedStrategy ?? defaultPolicies.sharedStrategy;
+  const newStrategy = sharedStrategy(strategyName, limits.sharedPublishersMax);
   const metrics = new Metrics();
   const latencies = new Latencies();
   const hookRunner = new HookRunner(hooks, clock, limits, metrics);
