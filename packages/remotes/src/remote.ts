@@ -112,6 +112,8 @@ export interface FlowContext {
   readonly state?: {
     values(): Promise<readonly LocalValue[]>;
     backlogs(): Promise<readonly Backlog[] | null>;
+    ownWrites(): Promise<readonly LocalValue[]>;
+    offer(topics: readonly string[]): Promise<void>;
   };
   /** MQTT sources: messages from the time without a connection are not wanted. */
   readonly skipsMissed?: boolean;

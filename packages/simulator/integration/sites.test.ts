@@ -34,3 +34,51 @@ test('a right that is taken away from a connected site fails its flow, until it 
   equal(await setRight(true), 'flowing');
   deepEqual([site.textsOf('down/recipe'), site.flows.alarms()], [['new'], []]);
 });
+
+const twoWays = [
+  { name: 'down', from: 'r:#', to: '{topic}' },
+  { name: 'up', from: '#', to: 'r:{topic}', sendRetained: true },
+];
+
+for (const first of ['site', 'centre'] as const) {
+  for (const text of ['new', '']) {
+    test(`a site's "${text}" outlives an older value of the ${first} at a restored centre`, async () => {
+      for (const seed of [1, 2, 3]) {
+        await using pair = await SitePair.start({
+          seed,
+          query: 'exactlyOnce=true',
+          flows: twoWays,
+        });
+        const { site, centre } = pair;
+        await pair[first].publish('a', 'old', { retain: true, qos: 1 });
+        await pair.settle();
+        const backup = await centre.backup();
+        await site.publish('a', text, { retain: true, qos: 1 });
+        await pair.settle();
+        await centre.restore(backup);
+        await pair.settle();
+        deepEqual([site.valueOf('a'), centre.valueOf('a')], [text, text]);
+        deepEqual(site.textsOf('a'), ['old', text]);
+      }
+    });
+  }
+}
+
+test("a site's value outlives an older deletion of the centre that arrives after a kill", async () => {
+  for (let seed = 1; seed <= 8; seed += 1) {
+    await using pair = await SitePair.start({ seed, query: 'exactlyOnce=true', flows: twoWays });
+    const { site, centre, clock } = pair;
+    pair.isDown = true;
+    pair.cut();
+    await centre.publish('a', '', { retain: true, qos: 1 });
+    await clock.advance(3000);
+    await site.publish('a', 'new', { retain: true, qos: 1 });
+    // The centre returns the site's value late, behind other messages.
+    for (let left = 50 * (seed % 2); left > 0; left -= 1)
+      await centre.publish('b', 'x', { qos: 1 });
+    site.kill();
+    await site.start();
+    await pair.settle();
+    deepEqual([site.valueOf('a'), centre.valueOf('a')], ['new', 'new']);
+  }
+});

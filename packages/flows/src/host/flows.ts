@@ -426,7 +426,9 @@ export class Flows {
       source,
       target,
       hasWayBack,
-      uploads: settings.flows!.filter(up => isReadBackBy(up, flow, settings)).map(up => up.name),
+      uploads: settings
+        .flows!.filter(up => isReadBackBy(up, flow, settings))
+        .map(up => ({ name: up.name, filter: parseEndpoint(up.from).place })),
       isReadBack: settings.flows!.some(down => isReadBackBy(flow, down, settings)),
       isTargetRead: target?.clientId !== undefined && this.#isRead(parseEndpoint(flow.to).remote),
       bridgeFilters: {

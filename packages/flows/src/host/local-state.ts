@@ -8,6 +8,7 @@ import { type TopicMapping, topicMappingOf } from '../rules/topic-mapping.ts';
 import type { FlowJob } from '../run/flow-port.ts';
 import { LoopMarks, trailOf } from '../run/loop-marks.ts';
 import { toQueued } from '../run/queued-message.ts';
+import { eachState, queueState } from './retained-refill.ts';
 
 /** Upper bound on the values that are compared with a remote's. */
 const valuesMax = 100_000;
@@ -68,11 +69,25 @@ export class LocalState {
     return values;
   }
 
+  async ownWrites(): Promise<LocalValue[]> {
+    const writes: LocalValue[] = [];
+    await this.#eachOwnWrite(async ({ payload }, topic, setAtMs) => {
+      if (writes.length < valuesMax)
+        writes.push({ topic, checksum: crc32(payload, crc32(topic)), isCopy: false, setAtMs });
+    });
+    return writes;
+  }
+
+  /** @param topics as the remote names them */
+  offer(topics: ReadonlySet<string>): Promise<void> {
+    return this.#eachOwnWrite(async (message, topic, setAtMs, upload) => {
+      if (topics.has(topic)) await queueState(upload, message, setAtMs);
+    });
+  }
+
   /** The flow's own backlog, and then those of the flows that write to the topics which it reads. */
   backlogs(): Backlog[] {
-    const { names } = this.#broker.readers;
-    const uploads = (this.#job.uploads ?? []).filter(name => names.includes(name));
-    return [this.#reader, ...uploads.map(name => this.#broker.reader(name))].map(({ stats }) => ({
+    return [this.#reader, ...this.#uploads.map(({ reader }) => reader)].map(({ stats }) => ({
       lastNumber: stats.lastNumber,
       doneUpTo: stats.waitingMessages === 0 ? stats.lastNumber : stats.doneUpTo,
     }));
@@ -91,6 +106,28 @@ export class LocalState {
       deaths.push(toQueued({ topic, payload, qos: 1, retain: true, properties: {} }));
     });
     if (deaths.length > 0) await this.#reader.add(deaths, true);
+  }
+
+  get #uploads(): { readonly reader: Reader; readonly filter: string }[] {
+    const { names } = this.#broker.readers;
+    return (this.#job.uploads ?? [])
+      .filter(({ name }) => names.includes(name))
+      .map(({ name, filter }) => ({ reader: this.#broker.reader(name), filter }));
+  }
+
+  /** Visits the values and deletions on the flow's topics that a site's upload has sent. Their times are known. */
+  async #eachOwnWrite(
+    visit: (message: MessageInit, topic: string, setAtMs: number, upload: Reader) => Promise<void>,
+  ): Promise<void> {
+    for (const { reader, filter } of this.#uploads.filter(one => one.reader.notesDeletions)) {
+      const visitOwn = async (message: MessageInit, setAtMs: number): Promise<void> => {
+        const isTimed = setAtMs > 0 && message.properties?.messageExpiryInterval === undefined;
+        const topic = isTimed ? this.#mapping.sourceOf(message.topic) : null;
+        if (topic !== null && !this.#marks.isCopyOf(trailOf(message), topic))
+          await visit(message, topic, setAtMs, reader);
+      };
+      await eachState(this.#broker, filter, true, visitOwn, this.#stop);
+    }
   }
 
   /** Visits the retained messages that the flow can have written, each with its topic at the remote. */

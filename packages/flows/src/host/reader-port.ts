@@ -233,6 +233,14 @@ export class ReaderPort implements FlowPort {
     return this.#local?.backlogs() ?? null;
   }
 
+  async ownWrites(): Promise<readonly LocalValue[]> {
+    return (await this.#local?.ownWrites()) ?? [];
+  }
+
+  async offerOwnWrites(topics: readonly string[]): Promise<void> {
+    await this.#local?.offer(new Set(topics));
+  }
+
   async localValues(): Promise<readonly LocalValue[]> {
     return (await this.#local?.values()) ?? [];
   }

@@ -3,6 +3,7 @@
  * each comes after all older values of its topic and before all newer ones.
  */
 import type { Broker, MessageInit, Reader } from '@godwit/broker';
+import { viaProperty } from '@godwit/remotes';
 import { type Clock, sleep } from '@godwit/runtime';
 import { toQueued } from '../run/queued-message.ts';
 
@@ -59,25 +60,47 @@ export class RetainedRefill {
   async #queueAll(queued: Set<string>): Promise<boolean> {
     const { broker, reader } = this.#parts;
     let isWhole = true;
-    const queue = async (
-      { properties = {}, ...message }: MessageInit,
-      setAtSeconds: number,
-    ): Promise<void> => {
+    const queue = async (message: MessageInit, setAtMs: number): Promise<void> => {
       if (queued.has(message.topic)) return;
-      // The rest of an expiry interval counts from now.
-      const timeMs =
-        properties.messageExpiryInterval === undefined ? Math.round(setAtSeconds * 1000) : 0;
-      if ((await reader.add([toQueued({ ...message, properties }, 'state', timeMs)], true)) === 0)
-        isWhole = false;
-      else queued.add(message.topic);
+      if (await queueState(reader, message, setAtMs)) queued.add(message.topic);
+      else isWhole = false;
     };
-    await broker.inspector.eachRetained(this.#filter, queue, this.#stop);
-    if (!isWhole || !reader.notesDeletions) return isWhole;
-    const deletions: { topic: string; atMs: number }[] = [];
-    await broker.inspector.eachDeletion(this.#filter, one => deletions.push(one), this.#stop);
-    // A topic that has a value again is among the queued ones.
-    const empty = { payload: new Uint8Array(), qos: 1, retain: true } as const;
-    await Promise.all(deletions.map(({ topic, atMs }) => queue({ ...empty, topic }, atMs / 1000)));
+    await eachState(broker, this.#filter, reader.notesDeletions === true, queue, this.#stop);
     return isWhole;
   }
+}
+
+/** Visits the matching retained values, and then perhaps the deleted ones as empty messages. A time of 0 is unknown. */
+export async function eachState(
+  { inspector }: Broker,
+  filter: string,
+  hasDeletions: boolean,
+  visit: (message: MessageInit, setAtMs: number) => Promise<void>,
+  stop: AbortSignal,
+): Promise<void> {
+  const deletions = new Map<string, { readonly atMs: number; readonly via: string }>();
+  if (hasDeletions)
+    await inspector.eachDeletion(filter, one => deletions.set(one.topic, one), stop);
+  const visitValue = (message: MessageInit, setAtSeconds: number): Promise<void> => {
+    deletions.delete(message.topic);
+    return visit(message, 1000 * setAtSeconds);
+  };
+  await inspector.eachRetained(filter, visitValue, stop);
+  const visits = Array.from(deletions, ([topic, { atMs, via }]) => {
+    // Its loop mark keeps a deletion that has come from a remote from going back there.
+    const properties = via === '' ? {} : { userProperties: [[viaProperty, via] as const] };
+    return visit({ topic, payload: new Uint8Array(), qos: 1, retain: true, properties }, atMs);
+  });
+  await Promise.all(visits);
+}
+
+/** @returns false if the queue has no room */
+export async function queueState(
+  reader: Reader,
+  { properties = {}, ...message }: MessageInit,
+  setAtMs: number,
+): Promise<boolean> {
+  // The rest of an expiry interval counts from now.
+  const timeMs = properties.messageExpiryInterval === undefined ? setAtMs : 0;
+  return (await reader.add([toQueued({ ...message, properties }, 'state', timeMs)], true)) > 0;
 }

@@ -33,7 +33,7 @@ export interface FlowJob {
   /** Another flow writes to the remote that this one reads from. */
   readonly hasWayBack: boolean;
   /** The flows from this broker that write to the topics which this one reads at its remote. */
-  readonly uploads?: readonly string[];
+  readonly uploads?: readonly { readonly name: string; readonly filter: string }[];
   /** A flow to this broker reads the topics which this one writes at its remote. */
   readonly isReadBack?: boolean;
   /** Some flow reads from the remote that this one writes to, with the same client identifier. */
@@ -123,6 +123,10 @@ export interface FlowPort extends BirthSource {
   backlogs(): Promise<readonly Backlog[] | null>;
   /** The retained values on the topics that such a flow writes; up to 100,000. */
   localValues(): Promise<readonly LocalValue[]>;
+  /** Those values and deletions that clients have made here, and that an upload can send to its centre again. */
+  ownWrites(): Promise<readonly LocalValue[]>;
+  /** Queues some of those in their uploads, which send them if they are newer than the centre's. */
+  offerOwnWrites(topics: readonly string[]): Promise<void>;
   /** Tells this broker's Sparkplug nodes that the hosts behind the flow's source are offline. */
   queueHostDeaths(): Promise<void>;
   /** `GROUP/NODE` of each Sparkplug node that the flow reads and the broker has a certificate of. */

@@ -223,7 +223,12 @@ async function runSource(run: Run, kind: RemoteKind): Promise<void> {
           unreadSinceMs,
           qos: job.flow.qos as QoS | undefined,
           skipsMissed: job.target === null && job.flow.whenOffline === 'skip',
-          state: { values: () => port.localValues(), backlogs: () => port.backlogs() },
+          state: {
+            values: () => port.localValues(),
+            backlogs: () => port.backlogs(),
+            ownWrites: () => port.ownWrites(),
+            offer: topics => port.offerOwnWrites(topics),
+          },
           previousPlace: await port.previousPlace(),
           isFirstRead: await port.isFirstRead(),
         });

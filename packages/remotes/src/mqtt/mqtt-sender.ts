@@ -203,8 +203,12 @@ export class MqttSender {
     // The site knows only the second in which it has retained a value.
     if (mark !== undefined) return (mark.timeMs ?? 0) < arrivalMs(record) + (isDeletion ? 1 : 1000);
     // A value that only this site writes comes back after another client has deleted it.
-    const isOvertaken = this.#flow.isReadBack === true && value.setAtMs > record.arrivedAtMs!;
-    return value.payload.length === 0 && !isOvertaken;
+    if (!this.#flow.isReadBack) return value.payload.length === 0;
+    if (value.payload.length === 0) return !(value.setAtMs > record.arrivedAtMs!);
+    // A record whose time is unknown has that of its refill.
+    return (
+      value.setByMs <= record.arrivedAtMs! && record.arrivedAtMs! < this.#connection!.readyAtMs
+    );
   }
 
   /** The deletions of a backlog that are older than the centre's value. Without their flag, they mean nothing. */

@@ -14,6 +14,8 @@ export interface RemoteValue {
   readonly userProperties: Iterable<UserProperty>;
   /** The earliest monotonic time at which it can have been set or deleted; NaN if unknown. */
   readonly setAtMs: number;
+  /** The latest such time. */
+  readonly setByMs: number;
 }
 
 /** The centre is not asked for the age of a longer topic. */
@@ -31,21 +33,29 @@ export async function remoteValues(
   clock: Clock,
   topics: readonly string[],
 ): Promise<Map<string, RemoteValue>> {
-  const ages = new Map<string, Age & { readonly askedAtMs: number }>();
+  const ages = new Map<string, Age & { readonly askedAtMs: number; readonly waitedMs: number }>();
   const found = await retainedTopics(client, topics, async all => {
     if (!answersQuestions(client)) return;
     const [some, askedAtMs] = [all.filter(topic => isAskable(client, topic)), clock.monotonicMs()];
     for (const [at, age] of (await askAges(client, some)).entries())
-      ages.set(some[at], { ...age, askedAtMs });
+      ages.set(some[at], { ...age, askedAtMs, waitedMs: clock.monotonicMs() - askedAtMs });
   });
   const values = new Map<string, RemoteValue>();
   for (const topic of topics) {
-    const { ageMs = Number.NaN, askedAtMs = 0, deletedVia } = ages.get(topic) ?? {};
+    const { ageMs = Number.NaN, askedAtMs = 0, waitedMs = 0, deletedVia } = ages.get(topic) ?? {};
     const message = found.get(topic);
     if (message === undefined && deletedVia === undefined) continue;
     const { payload = new Uint8Array(), userProperties = [[viaProperty, deletedVia!] as const] } =
       message ?? {};
-    values.set(topic, { topic, payload, userProperties, setAtMs: askedAtMs - ageMs });
+    const setAtMs = askedAtMs - ageMs;
+    // The centre knows only the second of a value.
+    values.set(topic, {
+      topic,
+      payload,
+      userProperties,
+      setAtMs,
+      setByMs: setAtMs + waitedMs + 1000,
+    });
   }
   return values;
 }

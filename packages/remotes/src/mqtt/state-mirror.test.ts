@@ -17,7 +17,12 @@ for (const [name, sent, expected] of [
 ]) {
   test(`of ${name}, a mirror passes ${expected || 'nothing'}`, async () => {
     const value = { topic: 't', checksum: crc32('old', crc32('t')), isCopy: true, setAtMs: 0 };
-    const state = { values: async () => [value], backlogs: async () => [] };
+    const state = {
+      values: async () => [value],
+      backlogs: async () => [],
+      ownWrites: async () => [],
+      async offer() {},
+    };
     const flow = { name: 'f', brokerId: 'b', clock: new VirtualClock(), state };
     const mirror = (await StateMirror.open(flow))!;
     const answer = Promise.withResolvers<void>();

@@ -11,7 +11,7 @@ import type { Client } from '@godwit/client';
 import { type Clock, sleep } from '@godwit/runtime';
 import type { Backlog, FlowContext, SourceRecord } from '../remote.ts';
 import { hostStatePrefix, marksOf } from './site-marks.ts';
-import { askForDeleted, askForOthers, askSum, sumOf } from './state-questions.ts';
+import { askForDeleted, askForDiffering, askForOthers, askSum, sumOf } from './state-questions.ts';
 
 /** The source's side of a comparison. */
 export interface Intake {
@@ -140,13 +140,16 @@ export class StateMirror {
     if (stop.aborted || sumOf(values) === sum) return true;
     this.#echoedUntilMs = startMs;
     this.#repeats.clear();
+    // A restored centre has lost writes of this site, and its older values must not replace them.
+    const differing = await askForDiffering(client, filter, await this.#state.ownWrites());
+    if (differing === null) return false;
+    if (differing.length > 0) await this.#state.offer(differing.map(({ topic }) => topic));
     await this.#workOff(stop);
     const absent = await askForOthers(client, filter, values);
     if (absent === null) return false;
     // A value that was written here has perhaps never been at the centre, so only a later deletion counts.
     const own = absent.filter(({ isCopy, setAtMs }) => !isCopy && setAtMs > 0);
-    const deleted =
-      own.length === 0 ? [] : await askForDeleted(client, filter, own, this.#clock.wallMs());
+    const deleted = await askForDeleted(client, filter, own, this.#clock.wallMs());
     if (deleted === null || changed.size === topicsMax) return false;
     for (const { topic } of [...absent.filter(one => one.isCopy), ...deleted]) {
       if (!changed.has(topic))

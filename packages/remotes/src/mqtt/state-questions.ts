@@ -63,6 +63,15 @@ export function askForOthers(
   return askForBits(client, 'send', filter, values, ({ checksum }) => checksum);
 }
 
+/** The values and deletions for which the centre has something else; null if it cannot tell now. */
+export async function askForDiffering(
+  client: Client,
+  filter: string,
+  values: readonly LocalValue[],
+): Promise<LocalValue[] | null> {
+  return await askForBits(client, 'differ', filter, values, ({ checksum }) => checksum);
+}
+
 /**
  * The values whose topic the centre has deleted after they were set; null if it cannot tell now.
  * @param nowMs the wall time
@@ -101,6 +110,7 @@ async function askForBits(
   values: readonly LocalValue[],
   numberOf: (value: LocalValue) => number,
 ): Promise<LocalValue[] | null> {
+  if (values.length === 0 && verb !== 'send') return [];
   const roomBytes = questionRoomOf(client)!;
   const count = Math.max(1, Math.min(entriesPerQuestion, Math.floor(roomBytes / entryBytes)));
   for (let start = 0; start < values.length; start += count) {

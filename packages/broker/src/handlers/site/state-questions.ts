@@ -7,6 +7,7 @@
  *     check FILTER   ok
  *     sum FILTER     ok SUM       the sum of all matching values; `busy` while older messages are unsent
  *     have ENTRIES   ok           notes values that the site has, in base64: two checksums for each
+ *     differ FILTER  ok BITS      a set bit is an entry whose topic has another value; no value counts as an empty one
  *     send FILTER    ok BITS      sends the other values; a set bit is an entry whose topic has no value
  *     gone FILTER    ok BITS      a set bit is an entry whose topic was deleted since; such an entry has
  *                                 the value's age in seconds in place of the second checksum
@@ -99,6 +100,7 @@ async function answer(
   if (verb === 'check') return 'ok';
   if (verb === 'sum') return await sumOf(context, connection, subscription);
   if (verb === 'send') return await sendOthers(context, connection, subscription);
+  if (verb === 'differ') return await differing(context, connection, subscription);
   if (verb === 'gone') return await goneSince(context, connection, subscription);
   return verb === 'age' ? await ageOf(context, connection, subscription) : 'unknown';
 }
@@ -146,6 +148,23 @@ async function sendOthers(
   const { receiver: session, filter } = subscription;
   session.sendRetained(subscription, without(retainedWalk(session, filter), isKnown));
   return `ok ${bitsOf(entries, ([topic]) => absent.has(topic))}`;
+}
+
+async function differing(
+  context: WalkContext,
+  connection: Connection,
+  subscription: Subscription<Session>,
+): Promise<string> {
+  const entries = askers.get(connection)!.splice(0);
+  // The checksum of a topic and an empty payload is that of the topic.
+  const values = new Map(entries.map(([topic]) => [topic, topic]));
+  const isWhole = await visitValues(context, connection, subscription, message => {
+    const [topic, value] = entryOf(connection, message);
+    if (values.has(topic)) values.set(topic, value);
+  });
+  return isWhole
+    ? `ok ${bitsOf(entries, ([topic, value]) => values.get(topic) !== value)}`
+    : 'busy';
 }
 
 async function goneSince(
