@@ -36,7 +36,7 @@ import type {
   PublishOptions,
 } from './options/broker-options.ts';
 import { checkEntranceOptions, checkOptions } from './options/check-options.ts';
-import { publishArguments } from './options/publish-arguments.ts';
+import { durableArguments, publishArguments } from './options/publish-arguments.ts';
 import type { BrokerSubscription, SubscribeOptions } from './program/broker-subscription.ts';
 import { LocalSubscription } from './program/local-subscription.ts';
 import { SubscriptionHandle } from './program/subscription-handle.ts';
@@ -182,9 +182,10 @@ export class Broker {
     messages: readonly MessageInit[],
     waitsForQos0: boolean = true,
   ): Promise<PublishedDurably> {
+    const checked = durableArguments(messages);
     return publishDurably(
       this.#context,
-      this.#assembly.lifecycle.phase === 'running' ? messages : [],
+      this.#assembly.lifecycle.phase === 'running' ? checked : [],
       false,
       waitsForQos0,
     );

@@ -29,6 +29,18 @@ export function publishArguments(
   return { topic, payload: payloadBytesOf(payload), qos, retain, properties };
 }
 
+/** The messages of `Broker.publishDurably`. A program without types may give text, or leave the flags out. */
+export function durableArguments(messages: readonly MessageInit[]): MessageInit[] {
+  if (!Array.isArray(messages))
+    throw wrongType('messages', messages, 'an array, such as [{ topic, payload, qos, retain }]');
+  return messages.map(one => {
+    const { topic, payload, qos } = one;
+    return payload instanceof Uint8Array && qos !== undefined
+      ? one
+      : publishArguments(topic, payload, one);
+  });
+}
+
 /** @throws TypeError unless the payload is text or bytes */
 export function payloadBytesOf(payload: unknown): Uint8Array {
   if (typeof payload === 'string') return new TextEncoder().encode(payload);

@@ -1,9 +1,9 @@
 /** `publishDurably` counts only the messages that a crash cannot lose. */
-import { deepEqual, equal, match, ok } from 'node:assert/strict';
+import { deepEqual, equal, match, ok, rejects } from 'node:assert/strict';
 import { test } from 'node:test';
 import { durableWorld } from '../testing/durable-world.ts';
 import { textsAt } from '../testing/mesh-clients.ts';
-import { subscribe } from '../testing/test-broker.ts';
+import { subscribe, testBroker } from '../testing/test-broker.ts';
 
 const good = { topic: 'a', payload: Buffer.from('x'), qos: 1, retain: false } as const;
 
@@ -79,4 +79,14 @@ test('a call as a client leaves other clients their turns, and ends when the bro
   void world.broker.close();
   await world.settle();
   ok((await cut).count < 50_000);
+});
+
+test('a program without types gets its text published, or an error for wrong arguments', async () => {
+  const { broker } = testBroker({ engine: undefined });
+  const publish = async (given: unknown) => broker.publishDurably(given as never);
+  const messages = broker.subscribe('a')[Symbol.asyncIterator]();
+  deepEqual(await publish([{ topic: 'a', payload: 'text' }]), { count: 1, fault: null });
+  deepEqual((await messages.next()).value.text(), 'text');
+  for (const given of ['a', { topic: 'a', payload: 'text' }, [{ topic: 'a', payload: 1, qos: 1 }]])
+    await rejects(publish(given), /TypeError: (messages|payload)/);
 });
