@@ -63,5 +63,5 @@ test('an admin listener that others reach needs tokens, and tokens need to be ri
     },
     set: [],
   }).catch(error => error.issues.map(({ message }: { message: string }) => message));
-  deepEqual(faults, ['admin.tokens.0.scopes is undefined; expected a list of 1 to 4 texts']);
+  deepEqual(faults, ['admin.tokens.0.scopes is missing; expected a list of 1 to 4 texts']);
 });

@@ -204,6 +204,8 @@ function valueAt(value: unknown, path: Path): unknown {
 }
 
 function shown(value: unknown): string {
+  if (value === undefined) return 'missing';
+  if (typeof value === 'number') return `${value}`;
   if (Array.isArray(value)) return `a list of ${value.length}`;
   if (typeof value === 'object' && value !== null && !(value instanceof Date)) return 'a table';
   const text =

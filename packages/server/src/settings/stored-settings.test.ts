@@ -128,7 +128,7 @@ test('invalid input names its field, and changes nothing', async () => {
     ],
     ['PUT', '/flows/f', { ...flow, wehn: '1' }, 'wehn', /there is no wehn; did you mean when/],
     ['PUT', '/flows/f', { ...flow, key: null }, 'key', /key is null; expected/],
-    ['PUT', '/flows/f', { from: 'a' }, 'to', /to is undefined; expected/],
+    ['PUT', '/flows/f', { from: 'a' }, 'to', /to is missing; expected/],
     ['PUT', '/flows/f', { ...flow, when: '1 +' }, 'when', /^the flow "f": when: /],
     ['PUT', '/flows/f', { ...flow, to: 'lake:x' }, 'to', /there is no \[remotes.lake\]/],
     ['PUT', '/flows/F', flow, 'name', /a lower-case letter/],

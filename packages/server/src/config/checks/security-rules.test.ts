@@ -59,7 +59,7 @@ suite('authenticators and rules', () => {
     deepEqual(
       found.map(fault => fault.replace(/expected .*/, 'expected …')),
       [
-        'godwit.toml:1: authenticators.0.type is undefined; expected …',
+        'godwit.toml:1: authenticators.0.type is missing; expected …',
         'godwit.toml:3: authenticators.1.type is "passwd"; expected …',
         'godwit.toml:6: there is no authenticators.2.files; did you mean file?',
       ],
