@@ -1,6 +1,7 @@
 /**
  * Disconnects a client whose outbox is full and who reads nothing. Unacknowledged messages stay in
- * its session.
+ * its session. A client whose messages would end with its connection stays, because no time tells
+ * a frozen client from a slow one.
  */
 import { ReasonCode } from '@godwit/protocol';
 import type { Outbox } from '../output/outbox.ts';
@@ -10,6 +11,7 @@ import { SilenceDeadline } from './silence-deadline.ts';
 interface SlowConnection {
   readonly context: ConnectionContext;
   readonly outbox: Outbox;
+  readonly session: { readonly expirySeconds: number; readonly load: number } | null;
   explainEnd(cause: 'slow_client'): void;
   disconnect(reasonCode: number): void;
 }
@@ -35,9 +37,10 @@ export class SlowClient extends SilenceDeadline {
   }
 
   onDeadline(): void {
-    const { outbox, context } = this.#connection;
+    const { outbox, context, session } = this.#connection;
     if (!outbox.isFull || this.extendDeadline(context.wheel)) return;
-    if (outbox.takenBytes > this.#takenBytes) {
+    const wouldLose = session?.expirySeconds === 0 && session.load > 0;
+    if (wouldLose || outbox.takenBytes > this.#takenBytes) {
       this.#wait();
       return;
     }

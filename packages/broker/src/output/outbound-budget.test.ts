@@ -94,6 +94,20 @@ suite('a client that takes nothing', () => {
     return { ...bench, slow };
   }
 
+  for (const qos of [0, 1] as const) {
+    test(`with a clean session and QoS ${qos} ${qos ? 'stays until it has read all' : 'is cut'}`, async () => {
+      const { broker, clock, connected } = testBroker({ limits: { outboundBytesMax: 65_536 } });
+      const slow = await connected({ keepAlive: 0 });
+      await subscribe(slow, '#', { qos });
+      slow.stream.pause();
+      for (let count = 0; count < 200; count += 1) broker.publish('t', 'x'.repeat(1000), { qos });
+      await clock.advance(600_000);
+      assert.equal(broker.metrics.slowClientsDisconnected, 1 - qos);
+      slow.stream.resume();
+      for (let left = 200 * qos; left > 0; left -= 1) await slow.expect(PacketType.publish);
+    });
+  }
+
   test('is cut, and its session keeps what it has not acknowledged', async () => {
     const { broker, clock, slow, client } = await full();
     await clock.advance(9000);

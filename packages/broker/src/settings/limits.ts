@@ -185,7 +185,7 @@ export interface Limits {
   /**
    * Milliseconds in which a client above `outboundBytesMax` must read something (in steps of 256
    * KiB); 0: no limit. Otherwise it is disconnected with 0x97 (`slowClientsDisconnected`). Its
-   * session keeps the unacknowledged messages.
+   * session keeps the unacknowledged messages. A clean session with QoS 1 or 2 messages stays connected.
    */
   slowClientTimeoutMs: number;
   /**
