@@ -55,7 +55,11 @@ for (const first of ['site', 'centre'] as const) {
         const backup = await centre.backup();
         await site.publish('a', text, { retain: true, qos: 1 });
         await pair.settle();
+        // In the first seed, the flow from the centre is back long before the other.
+        await site.await(site.flows.setPaused('up', seed === 1));
         await centre.restore(backup);
+        await pair.clock.advance(60_000);
+        await site.await(site.flows.setPaused('up', false));
         await pair.settle();
         deepEqual([site.valueOf('a'), centre.valueOf('a')], [text, text]);
         deepEqual(site.textsOf('a'), ['old', text]);
@@ -81,4 +85,29 @@ test("a site's value outlives an older deletion of the centre that arrives after
     await pair.settle();
     deepEqual([site.valueOf('a'), centre.valueOf('a')], ['new', 'new']);
   }
+});
+
+test("a restored site's value with an expiry, whose time is unknown, replaces no newer one", async () => {
+  await using pair = await SitePair.start({ query: 'exactlyOnce=true', flows: twoWays });
+  const { site, centre } = pair;
+  await site.publish('a', 'old', { retain: true, properties: { messageExpiryInterval: 3600 } });
+  await pair.settle();
+  const backup = await site.backup();
+  await centre.publish('a', 'new', { retain: true });
+  await pair.settle();
+  await site.restore(backup);
+  await pair.settle();
+  deepEqual([site.valueOf('a'), centre.valueOf('a')], ['new', 'new']);
+});
+
+test("on topics that only go up, a refill undoes another client's deletion, but not its value", async () => {
+  await using pair = await SitePair.start({ query: 'exactlyOnce=true', flows: [twoWays[1]] });
+  const { site, centre } = pair;
+  for (const topic of ['a', 'b']) await site.publish(topic, 'site', { retain: true });
+  await pair.settle();
+  await centre.publish('a', '', { retain: true });
+  await centre.publish('b', 'other', { retain: true });
+  for (const isPaused of [true, false]) await site.await(site.flows.setPaused('up', isPaused));
+  await pair.settle();
+  deepEqual([centre.valueOf('a'), centre.valueOf('b')], ['site', 'other']);
 });

@@ -87,6 +87,9 @@ test('a program without types gets its text published, or an error for wrong arg
   const messages = broker.subscribe('a')[Symbol.asyncIterator]();
   deepEqual(await publish([{ topic: 'a', payload: 'text' }]), { count: 1, fault: null });
   deepEqual((await messages.next()).value.text(), 'text');
-  for (const given of ['a', { topic: 'a', payload: 'text' }, [{ topic: 'a', payload: 1, qos: 1 }]])
-    await rejects(publish(given), /TypeError: (messages|payload)/);
+  deepEqual(await publish([{ topic: 'a', payload: Buffer.from('x') }]), { count: 1, fault: null });
+  equal((await messages.next()).value.qos, 0);
+  for (const given of ['a', { topic: 'a', payload: 'text' }])
+    await rejects(publish(given), /messages: .* expected an array/);
+  await rejects(publish([{ topic: 'a', payload: 1, qos: 1 }]), /TypeError: payload/);
 });

@@ -112,7 +112,8 @@ suite('the disk comes before a loss', () => {
     test(`${name} gets all that broker.publish has accepted, and a will, on a stalled disk`, async () => {
       const world = await withDisk({ ...options, limits: { memoryBudgetBytes: 64 * 2 ** 20 } });
       const [take, fast] = [await open(world), await world.connected()];
-      await subscribe(fast, '#', { qos: 0 });
+      await subscribe(fast, 'a', { qos: 0 });
+      await subscribe(fast, 'b', { qos: 1 });
       const will = { topic: 'a', payload: Buffer.from('will'), qos: 1, retain: false } as const;
       const device = await world.connected({ will });
       world.engine.isAutomatic = false;
@@ -209,6 +210,21 @@ suite('the disk comes before a loss', () => {
     leaver.stream.destroy();
     deepEqual(await texts(other), numbers(12));
     equal(world.engine.accepts.held.size, 0);
+  });
+
+  test('the jobs of a worker that leaves are passed on no faster than the disk takes them', async () => {
+    const world = await withDisk();
+    const leaver = await subscriber(world, '$share/g/a');
+    const sent = numbers(200).map(text => text.padEnd(100_000));
+    await publish(await world.connected(), sent);
+    const other = await subscriber(world, '$share/g/a', 'other');
+    world.engine.isAutomatic = false;
+    leaver.stream.destroy();
+    await world.settle();
+    ok(world.broker.memory.holders.unwritten < 16e6);
+    world.engine.isAutomatic = true;
+    await world.sync();
+    deepEqual((await texts(other)).length, sent.length);
   });
 
   test("a group's hidden job on the disk holds up no other", async () => {
