@@ -68,23 +68,21 @@ for (const first of ['site', 'centre'] as const) {
   }
 }
 
-test("a site's value outlives an older deletion of the centre that arrives after a kill", async () => {
-  for (let seed = 1; seed <= 8; seed += 1) {
-    await using pair = await SitePair.start({ seed, query: 'exactlyOnce=true', flows: twoWays });
-    const { site, centre, clock } = pair;
-    pair.isDown = true;
-    pair.cut();
-    await centre.publish('a', '', { retain: true, qos: 1 });
+test("a refill does not return the centre's deletion, which is older than the site's value", async () => {
+  await using pair = await SitePair.start({ query: 'exactlyOnce=true', flows: twoWays });
+  const { site, centre, clock } = pair;
+  const run = async (flow: string | null): Promise<void> => {
+    for (const name of ['up', 'down']) await site.await(site.flows.setPaused(name, name !== flow));
     await clock.advance(3000);
-    await site.publish('a', 'new', { retain: true, qos: 1 });
-    // The centre returns the site's value late, behind other messages.
-    for (let left = 50 * (seed % 2); left > 0; left -= 1)
-      await centre.publish('b', 'x', { qos: 1 });
-    site.kill();
-    await site.start();
-    await pair.settle();
-    deepEqual([site.valueOf('a'), centre.valueOf('a')], ['new', 'new']);
-  }
+  };
+  await run(null);
+  await centre.publish('a', '', { retain: true, qos: 1 });
+  await clock.advance(3000);
+  await site.publish('a', 'new', { retain: true, qos: 1 });
+  for (const flow of ['down', 'up', 'down']) await run(flow);
+  await site.await(site.flows.setPaused('up', false));
+  await pair.settle();
+  deepEqual([site.valueOf('a'), centre.valueOf('a')], ['new', 'new']);
 });
 
 test("a restored site's value with an expiry, whose time is unknown, replaces no newer one", async () => {

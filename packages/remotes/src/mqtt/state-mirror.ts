@@ -113,7 +113,7 @@ export class StateMirror {
     const known = backlog?.get(topic) ?? this.#repeats.get(topic);
     if (known === undefined && backlog === null) return false;
     const checksum = crc32(payload, crc32(topic));
-    const isRepeat = payload.length > 0 && (known === checksum || known === anyValue);
+    const isRepeat = known === checksum || (known === anyValue && payload.length > 0);
     this.#repeats.delete(topic);
     backlog?.delete(topic);
     if (!isRepeat && backlog !== null && backlog.size < topicsMax) backlog.set(topic, checksum);
@@ -143,9 +143,11 @@ export class StateMirror {
     // A restored centre has lost writes of this site, and its older values must not replace them.
     const differing = await askForDiffering(client, filter, await this.#state.ownWrites());
     if (differing === null) return false;
+    for (const { topic, checksum } of differing) this.#repeats.set(topic, checksum);
     if (differing.length > 0) await this.#state.offer(differing.map(({ topic }) => topic));
     await this.#workOff(stop);
     const absent = await askForOthers(client, filter, values);
+    this.#repeats.clear();
     if (absent === null) return false;
     // A value that was written here has perhaps never been at the centre, so only a later deletion counts.
     const own = absent.filter(({ isCopy, setAtMs }) => !isCopy && setAtMs > 0);
