@@ -116,7 +116,8 @@ export class StateMirror {
     const isRepeat = known === checksum || (known === anyValue && payload.length > 0);
     this.#repeats.delete(topic);
     backlog?.delete(topic);
-    if (!isRepeat && backlog !== null && backlog.size < topicsMax) backlog.set(topic, checksum);
+    if (!isRepeat && payload.length > 0 && backlog !== null && backlog.size < topicsMax)
+      backlog.set(topic, checksum);
     return isRepeat;
   }
 
