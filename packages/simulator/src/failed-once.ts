@@ -215,4 +215,21 @@ export const failedOnce: readonly FailedOnce[] = [
     homes: 3,
     switches: ['reactions', 'steady-homes', 'lags', 'knobs', 'default-policies'],
   },
+  // A gap compared its own times with that of a value on a home whose calendar was behind.
+  {
+    seed: 1599995343,
+    steps: 200,
+    homes: 3,
+    switches: [
+      ...['mount-points', 'rights', 'queues', 'alarms', 'autosave', 'workers', 'meters'],
+      ...[
+        'disk-faults',
+        'calendar',
+        'every-home',
+        'suspensions',
+        'default-policies',
+        'full-queues',
+      ],
+    ],
+  },
 ];

@@ -74,6 +74,8 @@ export class Gap {
     if (missed === null) return;
     this.#retained = null;
     this.#changed();
+    // The time of a value is that of its home, whose calendar may differ.
+    const hasOwnTimes = session.context.homes?.isAlone !== false;
     for (const subscription of session.subscriptions.values()) {
       const { filter, qos, noLocal } = subscription;
       if (qos === 0 || takesMessages(filter) || isFeedTopic(filter) || isFormerFilter(filter))
@@ -81,8 +83,9 @@ export class Gap {
       const wasMissed = ({ qos, publisher, retainedAtSeconds: seconds }: Message): boolean =>
         qos > 0 &&
         !(noLocal && publisher === session.clientId) &&
-        // A value from another home has no time.
-        (seconds === 0 || (missed.fromSeconds <= seconds && seconds <= missed.toSeconds));
+        (!hasOwnTimes ||
+          seconds === 0 ||
+          (missed.fromSeconds <= seconds && seconds <= missed.toSeconds));
       session.sendRetained(subscription, retainedWalk(session, filter), null, wasMissed);
     }
   }
