@@ -61,6 +61,7 @@ export class Workers implements Feature {
   readonly #undone = new Map<number, Job>();
   readonly #cutReturns: CutReturns;
   #lastNumber = 0;
+  #acceptedAtMs = 0;
   #visits = 0;
   #isRuleWrong = false;
   /** The groups whose first worker has had its SUBACK. */
@@ -75,6 +76,7 @@ export class Workers implements Feature {
     this.#publishers = [0, 1, 2].map(i => {
       const client = new WorkerClient({ clientId: `boss${i}`, version: 5, isStored: false });
       client.onAccepted = number => {
+        this.#acceptedAtMs = plant.world.clock.wallMs();
         const job = this.#jobs.get(number);
         if (job?.isDone === false) this.#undone.set(number, job);
       };
@@ -174,6 +176,9 @@ export class Workers implements Feature {
     this.#publish(random.pick([0, 30, 200]));
     await world.advance(arrivalMs);
     if (world.wellSinceMs + arrivalMs > world.clock.wallMs()) return;
+    // The broker may still be reading the burst of a publisher that pauses for the disk.
+    const isReading = this.#acceptedAtMs + arrivalMs / 2 > world.clock.wallMs();
+    if (isReading && world.switches.has('pauses')) return;
     for (const isWrong of [true, false]) {
       world.trace.add(`the workers' rule is ${isWrong ? 'wrong' : 'right'}`);
       this.#isRuleWrong = isWrong;
