@@ -215,7 +215,7 @@ export const failedOnce: readonly FailedOnce[] = [
     homes: 3,
     switches: ['reactions', 'steady-homes', 'lags', 'knobs', 'default-policies'],
   },
-  // A gap compared its own times with that of a value on a home whose calendar was behind.
+  // A gap stayed open behind a search that waited for another home, whose calendar was behind too.
   {
     seed: 1599995343,
     steps: 200,

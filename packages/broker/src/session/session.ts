@@ -504,10 +504,11 @@ export class Session extends Deadline implements SharedReceiver, QueueOwner {
     return this.#retained?.fedTopics(subscription) ?? null;
   }
 
-  /** Sends or queues more of the retained messages that new subscriptions are owed. */
+  /** Sends or queues more of the retained messages that new subscriptions, and then a gap, are owed. */
   advanceRetained(): void {
     this.#retained?.advance();
     if (this.#retained?.isDone) this.#retained = null;
+    if (this.#retained === null && this.#holds === 0 && this.takesMore) this.gap?.catchUp();
   }
 
   /** Sends queued messages while the window and the outlet have room. */
@@ -516,8 +517,7 @@ export class Session extends Deadline implements SharedReceiver, QueueOwner {
     if (outlet === null || this.#holds > 0) return;
     this.sendHeld();
     this.queue.pump(outlet);
-    if (this.#retained !== null) this.advanceRetained();
-    if (this.gap !== undefined && this.#retained === null && this.takesMore) this.gap.catchUp();
+    if (this.#retained !== null || this.gap !== undefined) this.advanceRetained();
     if (this.feeds !== null) this.feeds.advance();
   }
 
