@@ -60,6 +60,7 @@ export { stampFields, topicRuleFaults } from './routing/topic-rules.ts';
 export type { ClientDepartures } from './session/departure-log.ts';
 export { sessionTakeovers } from './session/session-owner.ts';
 export { ackLevels } from './settings/ack-level.ts';
+export { chosenBoundNames } from './settings/chosen-bounds.ts';
 export {
   clientLimitFault,
   clientLimitKinds,

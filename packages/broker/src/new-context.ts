@@ -52,11 +52,11 @@ import type { Session } from './session/session.ts';
 import { type SessionTakeover, sessionTakeovers } from './session/session-owner.ts';
 import { SessionTable } from './session/session-table.ts';
 import { ackRules } from './settings/ack-level.ts';
+import { type ChosenBounds, chooseBounds } from './settings/chosen-bounds.ts';
 import { ClientLimitTable } from './settings/client-limits.ts';
 import { defaultPolicies } from './settings/default-policies.ts';
 import { type Features, resolveFeatures } from './settings/features.ts';
 import { type Limits, resolveLimits } from './settings/limits.ts';
-import { chooseBounds, type QueueBounds } from './settings/queue-bounds.ts';
 import { type QueueFullPolicy, queueFullPolicies } from './settings/queue-full-policy.ts';
 import { Births } from './sparkplug/births.ts';
 import { LostSites } from './sparkplug/lost-sites.ts';
@@ -71,7 +71,7 @@ export interface BrokerParts {
   readonly clock: SteadyClock;
   readonly random: Random;
   readonly limits: Limits;
-  readonly chosenBounds: QueueBounds;
+  readonly chosenBounds: ChosenBounds;
   readonly features: Features;
   /** Validate payloads that are declared as UTF-8. */
   readonly checkPayloadFormat: boolean;

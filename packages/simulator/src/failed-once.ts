@@ -232,4 +232,14 @@ export const failedOnce: readonly FailedOnce[] = [
       ],
     ],
   },
+  // A gap stayed open, because nothing woke it when the search before it had ended.
+  {
+    seed: 1236972753,
+    steps: 200,
+    homes: 3,
+    switches: [
+      ...['rewrites', 'rights', 'subscribers', 'queues', 'presence', 'crashes', 'disk-faults'],
+      ...['reactions', 'exports', 'delayed-syncs', 'balanced', 'shortages', 'full-queues'],
+    ],
+  },
 ];

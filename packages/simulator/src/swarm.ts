@@ -71,6 +71,7 @@ export const allSwitches: readonly string[] = [
     'shortages',
     'database',
     'default-policies',
+    'paced-windows',
   ],
 ];
 /** No seed draws these switches, because other features assume one calendar and their own topics. */
@@ -91,6 +92,7 @@ const separateSwitches: readonly string[] = [
   'full-queues',
   'overflows',
   'pauses',
+  'paced-windows',
 ];
 
 /** What does not apply to a disk that is only a cache of the log servers or of a database. */
@@ -142,7 +144,7 @@ export function draw(
   // After a crash, autosave goes back to its last save, and a stream gives out its newest offsets again.
   const losesOffsets = drawn.includes('autosave') && harshFaults.some(one => drawn.includes(one));
   if (losesOffsets && !isSteady && !isShared) leftOut.push('streams');
-  drawn.push('full-queues');
+  drawn.push('full-queues', 'paced-windows');
   if (random.chance(0.5)) drawn.push('overflows');
   // On a full disk, a queue without memory drops messages that the other models expect.
   if (drawn.includes('disk-faults') && !leftOut.includes('disk-faults')) leftOut.push('overflows');

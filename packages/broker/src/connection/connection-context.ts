@@ -9,6 +9,7 @@ import type { WriterContext } from '../output/publish-writer.ts';
 import type { RefusalLog } from '../refusals/refusal-log.ts';
 import type { UnavailablePolicy } from '../refusals/temporary-refusal.ts';
 import type { DepartureLog } from '../session/departure-log.ts';
+import type { ChosenBounds } from '../settings/chosen-bounds.ts';
 import type { ClientLimitTable } from '../settings/client-limits.ts';
 import type { TenantTable } from '../tenants/tenant-table.ts';
 import type { SteadyClock } from '../time/steady-clock.ts';
@@ -18,6 +19,7 @@ import type { UnfinishedConnects } from './unfinished-connects.ts';
 
 export interface ConnectionContext extends OutboxContext, WriterContext {
   readonly memory: MemoryBudget;
+  readonly chosenBounds: ChosenBounds;
   readonly clock: SteadyClock;
   readonly wheel: TimerWheel;
   readonly refusals: RefusalLog;

@@ -1,7 +1,7 @@
 /**
  * Disconnects a client whose outbox is full and who reads nothing. Unacknowledged messages stay in
- * its session. A client whose messages would end with its connection stays, because no time tells
- * a frozen client from a slow one.
+ * its session. A client whose messages would end with its connection stays, unless the user has set
+ * the timeout, because no time tells a frozen client from a slow one.
  */
 import { ReasonCode } from '@godwit/protocol';
 import type { Outbox } from '../output/outbox.ts';
@@ -40,7 +40,8 @@ export class SlowClient extends SilenceDeadline {
     const { outbox, context, session } = this.#connection;
     if (!outbox.isFull || this.extendDeadline(context.wheel)) return;
     const wouldLose = session?.expirySeconds === 0 && session.load > 0;
-    if (wouldLose || outbox.takenBytes > this.#takenBytes) {
+    const isSpared = wouldLose && context.chosenBounds.slowClientTimeoutMs === undefined;
+    if (isSpared || outbox.takenBytes > this.#takenBytes) {
       this.#wait();
       return;
     }

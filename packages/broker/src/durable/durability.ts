@@ -16,7 +16,7 @@ import type { Subscription } from '../routing/subscription.ts';
 import { neverExpires, type Session } from '../session/session.ts';
 import type { SessionStorage } from '../session/session-context.ts';
 import type { PendingWill } from '../session/will.ts';
-import type { QueueBounds } from '../settings/queue-bounds.ts';
+import type { QueueBounds } from '../settings/chosen-bounds.ts';
 import { Acceptor, type AcceptorContext, type AcceptorHandlers } from './acceptor.ts';
 import { BroadcastCache } from './broadcast-cache.ts';
 import { type DurableParts, DurableSession, durableOf } from './durable-session.ts';

@@ -3,9 +3,7 @@ import type { ConnackProperties, ConnectPacket } from '@godwit/protocol';
 import type { Connection } from '../connection/connection.ts';
 import type { AuthSuccess } from '../hooks/auth-method.ts';
 import type { Welcome } from '../hooks/hook-types.ts';
-
-/** The Receive Maximum that applies if the property is absent. */
-export const receiveMaximumDefault = 65_535;
+import { receiveMaximumDefault } from '../session/paced-window.ts';
 
 /** The result of a successful authentication. */
 export type Acceptance = Welcome & Pick<AuthSuccess, 'data'>;

@@ -27,12 +27,7 @@ import { mayTakeOver } from '../session/session-owner.ts';
 import { PendingWill } from '../session/will.ts';
 import { declareFeatures } from '../settings/features.ts';
 import type { SteadyClock } from '../time/steady-clock.ts';
-import {
-  type Acceptance,
-  authProperties,
-  negotiatedProperties,
-  receiveMaximumDefault,
-} from './connack-properties.ts';
+import { type Acceptance, authProperties, negotiatedProperties } from './connack-properties.ts';
 import type { ChecksContext, ConnectChecks } from './connect-checks.ts';
 import { refuseAdmission } from './refuse-admission.ts';
 import { whyNoSessionRoom } from './session-room.ts';
@@ -137,7 +132,7 @@ export class SessionOpener {
     connection.permitUntil(admission.expiresAtMs);
     // The session's subscriptions may have been allowed under older rules, or for another user.
     checks.applyPermissions(session);
-    session.attach(connection, packet.properties?.receiveMaximum ?? receiveMaximumDefault);
+    session.attach(connection, packet.properties?.receiveMaximum);
     if (session.isDurable && (isChanged || !isResumed)) void durability!.save(session, isFirst);
     this.#announce(connection, packet, keepAlive, isResumed);
   }

@@ -153,7 +153,7 @@ export class Message implements PublishParts {
     topic: string,
     topicBytes: Uint8Array,
     publisher: string,
-    space: Uint8Array = none,
+    space: Uint8Array,
   ): void {
     const { topicAliasAt, messageExpiryAt, propertiesStart, propertiesEnd } = view;
     const cutAt = topicAliasAt < 0 ? propertiesEnd : topicAliasAt;

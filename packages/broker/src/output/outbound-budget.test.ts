@@ -94,17 +94,22 @@ suite('a client that takes nothing', () => {
     return { ...bench, slow };
   }
 
-  for (const qos of [0, 1] as const) {
-    test(`with a clean session and QoS ${qos} ${qos ? 'stays until it has read all' : 'is cut'}`, async () => {
-      const { broker, clock, connected } = testBroker({ limits: { outboundBytesMax: 65_536 } });
+  for (const [name, qos, chosen, cuts] of [
+    ['QoS 0 is cut', 0, {}, 1],
+    ['QoS 1 stays until it has read all', 1, {}, 0],
+    ['QoS 1 is cut if the user has set the timeout', 1, { slowClientTimeoutMs: 60_000 }, 1],
+  ] as const) {
+    test(`with a clean session and ${name}`, async () => {
+      const limits = { outboundBytesMax: 65_536, ...chosen };
+      const { broker, clock, connected } = testBroker({ limits });
       const slow = await connected({ keepAlive: 0 });
       await subscribe(slow, '#', { qos });
       slow.stream.pause();
       for (let count = 0; count < 200; count += 1) broker.publish('t', 'x'.repeat(1000), { qos });
       await clock.advance(600_000);
-      assert.equal(broker.metrics.slowClientsDisconnected, 1 - qos);
+      assert.equal(broker.metrics.slowClientsDisconnected, cuts);
       slow.stream.resume();
-      for (let left = 200 * qos; left > 0; left -= 1) await slow.expect(PacketType.publish);
+      for (let left = 200 * (1 - cuts); left > 0; left -= 1) await slow.expect(PacketType.publish);
     });
   }
 

@@ -2,6 +2,7 @@
 import { type AcknowledgementPacket, PacketType, ReasonCode } from '@godwit/protocol';
 import { OutboundState } from '@godwit/protocol/internal';
 import type { Delivery, StoredDelivery } from './delivery.ts';
+import { followPace } from './paced-window.ts';
 import type { Session } from './session.ts';
 
 /** Ends the delivery of a QoS 1 message. */
@@ -14,7 +15,7 @@ export function onPuback(
   const { outbound, durable } = session;
   const delivery = outbound.messageOf(packetId);
   if (!outbound.acknowledge(packetId)) return;
-  session.worker?.acknowledged(packetId);
+  finished(session, packetId);
   if (durable !== null) durable.done(delivery as StoredDelivery);
   else if (delivery !== undefined) {
     session.queue.settled?.(delivery);
@@ -44,7 +45,7 @@ export function onPubrec(session: Session, packetId: number, reasonCode: number)
   if (reasonCode >= 0x80) {
     session.queue.settled?.(delivery);
     durable?.done(delivery as StoredDelivery);
-    session.worker?.acknowledged(packetId);
+    finished(session, packetId);
     session.advance();
     return;
   }
@@ -63,8 +64,13 @@ export function onPubcomp(session: Session, packetId: number): void {
   const { outbound, durable } = session;
   const delivery = outbound.messageOf(packetId);
   if (!outbound.complete(packetId)) return;
-  session.worker?.acknowledged(packetId);
+  finished(session, packetId);
   session.queue.settled?.(delivery);
   durable?.done(delivery as StoredDelivery);
   session.advance();
+}
+
+function finished(session: Session, packetId: number): void {
+  followPace(session);
+  session.worker?.acknowledged(packetId);
 }

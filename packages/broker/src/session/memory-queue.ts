@@ -8,7 +8,7 @@ import { OutboundState } from '@godwit/protocol/internal';
 import { deliveryBytes, messageBytes, smallBytes } from '../load/memory-budget.ts';
 import type { Message } from '../message/message.ts';
 import { publishHeader } from '../message/publish-header.ts';
-import type { QueueBounds } from '../settings/queue-bounds.ts';
+import type { QueueBounds } from '../settings/chosen-bounds.ts';
 import type { Tenant } from '../tenants/tenant.ts';
 import { Delivery } from './delivery.ts';
 import { OfferOutcome } from './outcome.ts';

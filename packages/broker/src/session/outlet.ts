@@ -11,6 +11,8 @@ export interface Outlet {
   readonly reasonCode?: number;
   /** The client speaks MQTT 5.0. */
   readonly isMqtt5: boolean;
+  /** Ticks of silence that the client's Keep Alive allows; 0: it has none. */
+  readonly allowedTicks?: number;
   /** The client is told who published each message. */
   readonly showsOrigin?: boolean;
   /** Too much is unsent. The outlet calls `Session.advance` when it has room again. */

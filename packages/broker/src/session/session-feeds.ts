@@ -21,6 +21,8 @@ export const neverAnswered = -1;
 type OnAnswer = (reasonCode: number, properties?: AcknowledgementPacket['properties']) => void;
 
 export interface Feed {
+  /** The messages are jobs, and their queue bounds how many a worker holds. */
+  readonly bringsJobs?: true;
   /** The filters that the client must be allowed to subscribe to. */
   readonly permissionFilters: readonly string[];
   /** Goes into the subscription's record, from which {@link FeedSource.restore} continues. */
@@ -61,6 +63,10 @@ export class SessionFeeds {
 
   get size(): number {
     return this.#bySubscription.size;
+  }
+
+  get takesJobs(): boolean {
+    return [...this.#all].some(feed => feed.bringsJobs);
   }
 
   get unansweredJobs(): number {

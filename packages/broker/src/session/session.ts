@@ -30,6 +30,7 @@ import type { Departure } from './departure.ts';
 import { MemoryQueue } from './memory-queue.ts';
 import { countDrop, dropCauses, OfferOutcome } from './outcome.ts';
 import type { Outlet } from './outlet.ts';
+import { openWindow, type Pace } from './paced-window.ts';
 import { Qos0Order } from './qos0-order.ts';
 import { QueueExpiry } from './queue-expiry.ts';
 import { RetainedFeed } from './retained-feed.ts';
@@ -41,7 +42,7 @@ import type { SessionContext } from './session-context.ts';
 import type { SessionFeeds } from './session-feeds.ts';
 import { groupOwner } from './session-owner.ts';
 import type { QueueOwner, SessionQueue } from './session-queue.ts';
-import { type SessionStore, storedInflightMax } from './session-store.ts';
+import type { SessionStore } from './session-store.ts';
 import { SubscriptionSet } from './subscription-set.ts';
 import type { PendingWill } from './will.ts';
 import type { WorkerWindow } from './worker-window.ts';
@@ -77,6 +78,8 @@ export class Session extends Deadline implements SharedReceiver, QueueOwner {
   durable: SessionStore | null;
   /** Upper bound on messages in flight through the current outlet. */
   inflightMax: number;
+  /** Null unless {@link inflightMax} follows the client's acknowledgements. */
+  pace: Pace | null;
   will: PendingWill | null;
   /** Null unless a rule sets limits for this client. */
   ownLimits: OwnLimits | null;
@@ -127,6 +130,7 @@ export class Session extends Deadline implements SharedReceiver, QueueOwner {
     this.queue = new MemoryQueue(this);
     this.durable = null;
     this.inflightMax = 0;
+    this.pace = null;
     this.will = null;
     this.ownLimits = null;
     this.receives = null;
@@ -525,16 +529,13 @@ export class Session extends Deadline implements SharedReceiver, QueueOwner {
    * Connects the session to an outlet. It resends unacknowledged messages in order and within the
    * client's Receive Maximum, then sends the queue. [MQTT-4.4.0-1]
    */
-  attach(outlet: Outlet, receiveMaximum: number): void {
+  attach(outlet: Outlet, receiveMaximum?: number): void {
     const { limits } = this.context;
     const { durable } = this;
     this.forgetWithdrawn();
-    const { inflightMax } = limits;
-    const ownMax = this.ownLimits?.limits.inflightMax ?? inflightMax;
-    const ours = durable === null ? inflightMax : storedInflightMax;
-    this.inflightMax = Math.min(receiveMaximum, inflightMax, ownMax, ours);
     if (this.outlet !== null) this.feeds?.detach();
     this.outlet = outlet;
+    openWindow(this, receiveMaximum);
     this.worker?.reset();
     this.#isCatchingUp = this.context.queueQos0;
     this.#outbound?.reset(this.inflightMax);
@@ -551,6 +552,7 @@ export class Session extends Deadline implements SharedReceiver, QueueOwner {
 
   /** Frees the empty windows and the held QoS 0 messages of a session that has gone offline. */
   shrink(): void {
+    this.pace = null;
     this.#qos0Order?.retained.clear();
     // The window of a session in memory also knows the next packet identifier.
     if (this.isDurable && this.inflightMessages === 0) this.#outbound = null;

@@ -33,6 +33,7 @@ const unchosenWindow = 1000;
 
 /** A session as its worker's window sees it. */
 interface WorkerSession extends QueueOwner {
+  readonly pace: object | null;
   readonly isReady: boolean;
   readonly isHeld: boolean;
   readonly takesMore: boolean;
@@ -59,8 +60,8 @@ export class WorkerWindow {
 
   /** Whether a Receive Maximum or a rule has chosen this worker's window. */
   get isChosen(): boolean {
-    const { inflightMax, context } = this.#session;
-    return inflightMax < Math.min(context.limits.inflightMax, unchosenWindow);
+    const { inflightMax, pace, context } = this.#session;
+    return pace === null && inflightMax < Math.min(context.limits.inflightMax, unchosenWindow);
   }
 
   /** The number of further jobs that the worker may hold now. */

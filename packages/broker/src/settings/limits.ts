@@ -100,7 +100,10 @@ export interface Limits {
    * while more than this many wait for the disk (`publishersPaused`).
    */
   receiveMaximum: number;
-  /** QoS 1 and 2 messages in flight to one client, even if it allows more (1 to 65,535). */
+  /**
+   * QoS 1 and 2 messages in flight to one client, even if it allows more (1 to 65,535). Unless this is
+   * set, a client without a Receive Maximum starts with 20, and gets more as it acknowledges them.
+   */
   inflightMax: number;
   /** The broker's Topic Alias Maximum: aliases that one client may set (0 to 65,535). */
   topicAliasMaximum: number;
@@ -185,7 +188,8 @@ export interface Limits {
   /**
    * Milliseconds in which a client above `outboundBytesMax` must read something (in steps of 256
    * KiB); 0: no limit. Otherwise it is disconnected with 0x97 (`slowClientsDisconnected`). Its
-   * session keeps the unacknowledged messages. A clean session with QoS 1 or 2 messages stays connected.
+   * session keeps the unacknowledged messages. Unless this is set, a clean session with QoS 1 or 2
+   * messages stays connected.
    */
   slowClientTimeoutMs: number;
   /**

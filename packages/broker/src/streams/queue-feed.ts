@@ -10,6 +10,7 @@ import {
 import type { Message } from '../message/message.ts';
 import type { Subscription } from '../routing/subscription.ts';
 import { OfferOutcome } from '../session/outcome.ts';
+import { endPace } from '../session/paced-window.ts';
 import type { Session } from '../session/session.ts';
 import { type Feed, neverAnswered } from '../session/session-feeds.ts';
 import type { JobAttempt, Join, Offer, Result } from './store-port.ts';
@@ -50,6 +51,7 @@ export interface QueueFeedHost {
 }
 
 export class QueueFeed implements Feed, LinkedWorker {
+  readonly bringsJobs = true;
   #state: QueueState;
   /** The window that the stream store knows. */
   #toldWindow = 0;
@@ -103,6 +105,7 @@ export class QueueFeed implements Feed, LinkedWorker {
 
   begin(): void {
     this.#waitsForSuback = false;
+    endPace(this.#subscription.receiver);
     this.#subscription.receiver.pump();
   }
 

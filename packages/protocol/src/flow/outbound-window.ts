@@ -88,7 +88,12 @@ export class OutboundWindow<M> {
 
   /** How many new messages may be sent now, 0 to 65,535; see {@link hasRoom}. */
   get room(): number {
-    return this.#owedPublishes === 0 ? Math.min(this.#quota, idsMax - this.#used) : 0;
+    return this.#owedPublishes === 0 ? Math.max(0, Math.min(this.#quota, idsMax - this.#used)) : 0;
+  }
+
+  /** Changes how many messages may be in flight. A negative count takes back none that were sent. */
+  widen(count: number): void {
+    this.#quota += count;
   }
 
   /**
@@ -239,7 +244,7 @@ export class OutboundWindow<M> {
       const id = this.#owedPublishes;
       const at = this.#offset(id);
       const isOwed = (this.#slots[at + stateField] & owed) !== 0;
-      if (isOwed && this.#quota === 0) return 0;
+      if (isOwed && this.#quota <= 0) return 0;
       this.#owedPublishes = this.#slots[at + nextField];
       if (!isOwed) continue;
       this.#quota -= 1;

@@ -49,7 +49,7 @@ export const fieldTexts: Readonly<Record<string, string>> = {
   receiveMaximum:
     "The broker's Receive Maximum: unacknowledged QoS 1 and 2 messages from one client (1 to 65,535). MQTT 3.1 and 3.1.1 cannot announce it, so the broker stops reading from such a client while more than this many wait for the disk (`publishersPaused`).",
   inflightMax:
-    'QoS 1 and 2 messages in flight to one client, even if it allows more (1 to 65,535).',
+    'QoS 1 and 2 messages in flight to one client, even if it allows more (1 to 65,535). Unless this is set, a client without a Receive Maximum starts with 20, and gets more as it acknowledges them.',
   topicAliasMaximum:
     "The broker's Topic Alias Maximum: aliases that one client may set (0 to 65,535).",
   outboundTopicAliasMaximum:
@@ -92,7 +92,7 @@ export const fieldTexts: Readonly<Record<string, string>> = {
   totalOutboundBytesMax:
     'Unsent bytes over all connections; shared data counts once. Above it, `outboundBytesMax` shrinks to an equal share of half this limit, but at least 64 KiB, until the total has fallen to half.',
   slowClientTimeoutMs:
-    'Milliseconds in which a client above `outboundBytesMax` must read something (in steps of 256 KiB); 0: no limit. Otherwise it is disconnected with 0x97 (`slowClientsDisconnected`). Its session keeps the unacknowledged messages. A clean session with QoS 1 or 2 messages stays connected.',
+    'Milliseconds in which a client above `outboundBytesMax` must read something (in steps of 256 KiB); 0: no limit. Otherwise it is disconnected with 0x97 (`slowClientsDisconnected`). Its session keeps the unacknowledged messages. Unless this is set, a clean session with QoS 1 or 2 messages stays connected.',
   loopDelayMaxMs:
     'The event loop delay at which the broker is overloaded, in milliseconds; 0: no limit. At 80 % of it the broker is busy and refuses new connections with 0x89 (`connectsRefusedBusy`). When overloaded it also drops incoming QoS 0 messages (`messagesDroppedOverload`) and pauses each publisher for 100 ms after a read. The delay is sampled once a second. Three samples in a row raise the state; five that are a tenth of the limit below its threshold lower it.',
   memoryBytesMax:

@@ -11,12 +11,12 @@ import type { Observers } from '../access/observers.ts';
 import { logObserver } from '../access/server-hooks.ts';
 import type { EventStore } from '../data/event-store.ts';
 import { changedLimits } from './changed-limits.ts';
+import { chosenLimits } from './chosen-limits.ts';
 import type { LiveConfig } from './live-config.ts';
 import { type MosquittoState, mosquittoLog, mosquittoQueues } from './mosquitto-parts.ts';
 import { hasSameFlows, openFlows } from './open-flows.ts';
 import { type OpenedHome, ownLimits } from './open-home.ts';
 import type { Part } from './part-list.ts';
-import { withoutQueueDefaults } from './queue-limits.ts';
 import { reservedBytes } from './reserved-memory.ts';
 import type { SchemaLoader } from './schema-loader.ts';
 import type { SysTopics } from './sys-topics.ts';
@@ -77,7 +77,7 @@ function limits({ broker, role, live }: Home): Part {
     apply({ before, after, isReload }) {
       broker.reserveMemory(reservedBytes(after));
       if (before !== null && !isReload) return;
-      broker.setLimits(ownLimits(role, withoutQueueDefaults(live.config.limits, live.places)));
+      broker.setLimits(ownLimits(role, chosenLimits(live.config.limits, live.places)));
     },
   };
 }

@@ -14,6 +14,7 @@ export interface WorkerKind {
   readonly clientId: string;
   readonly version: 4 | 5;
   readonly isStored: boolean;
+  readonly keepAlive?: number;
   readonly receiveMaximum?: number | undefined;
   readonly maximumPacketSize?: number | undefined;
 }
@@ -69,7 +70,7 @@ export class WorkerClient {
       type: PacketType.connect,
       protocolVersion: version,
       clientId,
-      keepAlive: 0,
+      keepAlive: this.kind.keepAlive ?? 0,
       cleanStart: !isStored,
       properties: version === 5 ? properties : undefined,
     });

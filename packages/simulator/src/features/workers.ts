@@ -148,6 +148,8 @@ export class Workers implements Feature {
       clientId: `hand${index}`,
       version: random.pick([4, 5, 5] as const),
       isStored,
+      // Only a client with a Keep Alive has a paced window. This one never needs a ping.
+      keepAlive: this.#plant.world.switches.has('paced-windows') ? 65_535 : 0,
       receiveMaximum: random.pick([undefined, 1, 20]),
       maximumPacketSize: index > 0 && random.chance(0.3) ? smallBytes : undefined,
     });

@@ -92,10 +92,12 @@ export class World {
     const receiveMaximum = random.pick([5, 100, 1024]);
     this.#outgoingMax = Math.min(20, receiveMaximum);
     const isOlder = !switches.has('default-policies');
+    const inflightMax = random.pick(lags ? [2, 4] : [2, 20, 1024]);
+    const isPaced = inflightMax === 1024 && switches.has('paced-windows');
     this.#settings = {
       limits: {
         receiveMaximum,
-        inflightMax: random.pick(lags ? [2, 4] : [2, 20, 1024]),
+        ...(!isPaced && { inflightMax }),
         outboundBytesMax: 65_536,
         ...(isSmall && { queueMessagesMax: 3 }),
       },

@@ -5,7 +5,7 @@
 import type { AcceptLog } from '@godwit/storage';
 import { ITEM_BYTES } from '@godwit/storage/adapter';
 import { quotaOf } from '../../load/quota.ts';
-import type { QueueBounds } from '../../settings/queue-bounds.ts';
+import type { QueueBounds } from '../../settings/chosen-bounds.ts';
 import { DeliveryRows, rowBytes } from '../delivery-rows.ts';
 
 /** Fraction of the machine's memory that forms the memory pool. */

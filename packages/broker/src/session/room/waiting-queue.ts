@@ -10,7 +10,7 @@
 
 import { deliveryBytes, messageBytes } from '../../load/memory-budget.ts';
 import { quotaOf } from '../../load/quota.ts';
-import type { QueueBounds } from '../../settings/queue-bounds.ts';
+import type { QueueBounds } from '../../settings/chosen-bounds.ts';
 import type { Tenant } from '../../tenants/tenant.ts';
 import { type Delivery, DeliveryQueue } from '../delivery.ts';
 import type { QueueContext, QueueOverflow } from '../session-queue.ts';
