@@ -68,6 +68,42 @@ for (const first of ['site', 'centre'] as const) {
   }
 }
 
+for (const isCrossing of [false, true]) {
+  for (const text of ['new', '']) {
+    const when = isCrossing ? 'before' : 'after';
+    test(`a site's "${text}", written ${when} an older value came, outlives that value in a centre's backup`, async () => {
+      await using pair = await SitePair.start({ query: 'exactlyOnce=true', flows: twoWays });
+      const { site, centre, clock } = pair;
+      const values = (): string[] => [site.valueOf('a'), centre.valueOf('a')];
+      pair.isDown = true;
+      pair.cut();
+      await centre.publish('a', 'old', { retain: true, qos: 1 });
+      const backup = await centre.backup();
+      await (isCrossing ? clock.advance(3000) : pair.settle());
+      await site.publish('a', text, { retain: true, qos: 1 });
+      await pair.settle();
+      deepEqual(values(), [text, text]);
+      await site.await(site.flows.setPaused('up', true));
+      await centre.restore(backup);
+      await clock.advance(60_000);
+      await site.await(site.flows.setPaused('up', false));
+      await pair.settle();
+      deepEqual(values(), [text, text]);
+    });
+  }
+}
+
+test("a centre's value that follows the site's within a second stays, although it has had to wait", async () => {
+  await using pair = await SitePair.start({ query: 'exactlyOnce=true', flows: twoWays });
+  const { site, centre, clock } = pair;
+  await site.publish('a', 'asked', { retain: true, qos: 1 });
+  await clock.advanceUntil(() => centre.valueOf('a') === 'asked', 1000);
+  pair.cut();
+  await centre.publish('a', 'done', { retain: true, qos: 1 });
+  await pair.settle();
+  deepEqual([site.valueOf('a'), centre.valueOf('a')], ['done', 'done']);
+});
+
 test("a refill does not return the centre's deletion, which is older than the site's value", async () => {
   await using pair = await SitePair.start({ query: 'exactlyOnce=true', flows: twoWays });
   const { site, centre, clock } = pair;

@@ -1,8 +1,9 @@
 /** This broker's retained values on the topics that a flow fills from another MQTT broker. */
 import { crc32 } from 'node:zlib';
 import type { Broker, MessageInit, Reader } from '@godwit/broker';
+import { topicMatchesFilter } from '@godwit/protocol';
 import type { Backlog, LocalValue } from '@godwit/remotes';
-import { hostStatePrefix, isBridge, mqttKind, parseRemoteUrl } from '@godwit/remotes';
+import { hostStatePrefix, isBridge, mqttKind, parseRemoteUrl, viaProperty } from '@godwit/remotes';
 import { parseEndpoint } from '../rules/endpoint.ts';
 import { type TopicMapping, topicMappingOf } from '../rules/topic-mapping.ts';
 import type { FlowJob } from '../run/flow-port.ts';
@@ -12,6 +13,8 @@ import { eachState, queueState } from './retained-refill.ts';
 
 /** Upper bound on the values that are compared with a remote's. */
 const valuesMax = 100_000;
+/** How many topics are looked up and offered at once. */
+const offersAtOnce = 256;
 /** With one of these keys, a retained value here need not equal the remote's. */
 const changingKeys = [
   'payload',
@@ -71,18 +74,27 @@ export class LocalState {
 
   async ownWrites(): Promise<LocalValue[]> {
     const writes: LocalValue[] = [];
-    await this.#eachOwnWrite(async ({ payload }, topic, setAtMs) => {
-      if (writes.length < valuesMax)
-        writes.push({ topic, checksum: crc32(payload, crc32(topic)), isCopy: false, setAtMs });
-    });
+    for (const { reader, filter } of this.#uploads) {
+      await this.#eachOwnWrite(reader, filter, async ({ payload }, topic, setAtMs) => {
+        if (writes.length < valuesMax)
+          writes.push({ topic, checksum: crc32(payload, crc32(topic)), isCopy: false, setAtMs });
+      });
+    }
     return writes;
   }
 
   /** @param topics as the remote names them */
-  offer(topics: ReadonlySet<string>): Promise<void> {
-    return this.#eachOwnWrite(async (message, topic, setAtMs, upload) => {
-      if (topics.has(topic)) await queueState(upload, message, setAtMs);
-    });
+  async offer(topics: readonly string[]): Promise<void> {
+    const places = topics.flatMap(topic => this.#mapping.placeOf(topic) ?? []);
+    for (const { reader, filter } of this.#uploads) {
+      const sent = places.filter(place => topicMatchesFilter(place, filter));
+      const offerOne = (place: string): Promise<void> =>
+        this.#eachOwnWrite(reader, place, async (message, _, setAtMs) => {
+          await queueState(reader, message, setAtMs);
+        });
+      for (let start = 0; start < sent.length; start += offersAtOnce)
+        await Promise.all(sent.slice(start, start + offersAtOnce).map(offerOne));
+    }
   }
 
   /** The flow's own backlog, and then those of the flows that write to the topics which it reads. */
@@ -117,17 +129,20 @@ export class LocalState {
 
   /** Visits the values and deletions on the flow's topics that a site's upload has sent. Their times are known. */
   async #eachOwnWrite(
-    visit: (message: MessageInit, topic: string, setAtMs: number, upload: Reader) => Promise<void>,
+    upload: Reader,
+    filter: string,
+    visit: (message: MessageInit, topic: string, setAtMs: number) => Promise<void>,
   ): Promise<void> {
-    for (const { reader, filter } of this.#uploads.filter(one => one.reader.notesDeletions)) {
-      const visitOwn = async (message: MessageInit, setAtMs: number): Promise<void> => {
-        const isTimed = setAtMs > 0 && message.properties?.messageExpiryInterval === undefined;
-        const topic = isTimed ? this.#mapping.sourceOf(message.topic) : null;
-        if (topic !== null && !this.#marks.isCopyOf(trailOf(message), topic))
-          await visit(message, topic, setAtMs, reader);
-      };
-      await eachState(this.#broker, filter, true, visitOwn, this.#stop);
-    }
+    const visitOwn = async (message: MessageInit, setAtMs: number): Promise<void> => {
+      const isTimed = setAtMs > 0 && message.properties?.messageExpiryInterval === undefined;
+      const topic = isTimed ? this.#mapping.sourceOf(message.topic) : null;
+      if (topic === null) return;
+      const trail = trailOf(message);
+      const returnedAtMs = this.#marks.returnedAtMs(trail, topic);
+      if (returnedAtMs !== undefined) await visit(withoutMarks(message), topic, returnedAtMs);
+      else if (!this.#marks.isCopyOf(trail, topic)) await visit(message, topic, setAtMs);
+    };
+    if (upload.notesDeletions) await eachState(this.#broker, filter, true, visitOwn, this.#stop);
   }
 
   /** Visits the retained messages that the flow can have written, each with its topic at the remote. */
@@ -142,6 +157,12 @@ export class LocalState {
     };
     return this.#broker.inspector.eachRetained(filter, visitMapped, this.#stop);
   }
+}
+
+/** With its loop marks, a returned value could not leave again. */
+function withoutMarks({ properties, ...message }: MessageInit): MessageInit {
+  const userProperties = properties!.userProperties!.filter(([name]) => name !== viaProperty);
+  return { ...message, properties: { ...properties, userProperties } };
 }
 
 function parsedOrNull(payload: Uint8Array): { readonly online?: unknown } | null {

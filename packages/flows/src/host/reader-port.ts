@@ -238,7 +238,7 @@ export class ReaderPort implements FlowPort {
   }
 
   async offerOwnWrites(topics: readonly string[]): Promise<void> {
-    await this.#local?.offer(new Set(topics));
+    await this.#local?.offer(topics);
   }
 
   async localValues(): Promise<readonly LocalValue[]> {

@@ -8,6 +8,8 @@ import { Rule } from './rule.ts';
 export interface TopicMapping {
   /** The filter that matches the topics which the flow writes. */
   readonly filter: string;
+  /** The topic that the flow turns `topic` into; undefined if there is none. */
+  placeOf(topic: string): string | undefined;
   /** The topic that the flow turns into `place`; null if there is none. */
   sourceOf(place: string): string | null;
 }
@@ -34,6 +36,7 @@ export function topicMappingOf(from: string, to: string): TopicMapping | null {
   if (levels.at(-1) === '#' && places.at(-1) !== written.length - 1) return null;
   return {
     filter: written.map((level, at) => levels[places.indexOf(at)] ?? level).join('/'),
+    placeOf,
     sourceOf(place) {
       const parts = place.split('/');
       const topic = levels

@@ -4,7 +4,8 @@
  *
  *     BROKER               the message has left this broker for a remote
  *     BROKER/FLOW          it has passed this flow from topic to topic, or from remote to remote
- *     BROKER:REMOTE:HASH   it came from this topic of this remote, and must not go back there
+ *     BROKER:REMOTE:HASH   it came from this topic of this remote, and must not go back there;
+ *                          if it is a retained value of this broker's own, the mark has its time
  *
  * BROKER is the id of the broker's data. A site adds `@NAME`, because its clones have the same id.
  *
@@ -77,8 +78,8 @@ export class LoopMarks {
   }
 
   /** The wall time of a retained message that this broker has sent to a remote; else undefined. */
-  sentAtMs({ current }: Trail): number | undefined {
-    return current.findLast(({ who }) => who === this.#broker)?.timeMs;
+  sentAtMs(trail: Trail): number | undefined {
+    return this.#sentMarkOf(trail)?.timeMs;
   }
 
   /** Whether the message descends from one of this broker's through too many other programs. */
@@ -91,6 +92,11 @@ export class LoopMarks {
   /** Whether a flow of this broker has brought the message from `topic` at this flow's source. */
   isCopyOf({ current }: Trail, topic: string): boolean {
     return current.at(-1)?.who === this.#originMark(this.#source!, topic);
+  }
+
+  /** The wall time of a copy that was first written here, and that the remote has returned; else undefined. */
+  returnedAtMs(trail: Trail, topic: string): number | undefined {
+    return this.isCopyOf(trail, topic) ? trail.current.at(-1)!.timeMs : undefined;
   }
 
   /** Whether a record would go back to where its message came from, or has been there unchanged. */
@@ -113,14 +119,15 @@ export class LoopMarks {
     // The mark of a retained value also tells a later comparison where the value came from.
     if (isInbound && !hasWayBack && !message.retain && trail.all.length === 0) return properties;
     const isState = sent.retain && isTopic && this.#target !== null;
+    const timed = isState ? message : isInbound ? this.#sentMarkOf(trail) : undefined;
     const mark: Mark = {
       who: this.#whoFor(message),
       beginsTrail: trail.all.length > 0 && trail.current.length === 0,
       payloadSum: checksumOf(sent.payload),
       // Other kinds of remote give a message back under a topic of their own choice.
       topicSum: isTopic ? checksumOf(sent.place) : '',
-      timeMs: isState ? message.timeMs : undefined,
-      number: isState ? message.number : undefined,
+      timeMs: timed?.timeMs,
+      number: timed?.number,
     };
     const given = properties.userProperties ?? [];
     // An operator has retried the dead letter of an endless message, so it starts anew.
@@ -145,6 +152,10 @@ export class LoopMarks {
     return all
       .slice(all.findLastIndex(one => one.payloadSum !== payloadSum) + 1)
       .some(one => one.who === who && one.topicSum === topicSum);
+  }
+
+  #sentMarkOf({ current }: Trail): Mark | undefined {
+    return current.findLast(({ who }) => who === this.#broker);
   }
 
   #whoFor({ topic }: FlowMessage): string {

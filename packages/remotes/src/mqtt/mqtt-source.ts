@@ -140,11 +140,13 @@ function sourceOf(
     push: (record: SourceRecord) => buffer.push({ ...record, message: null }),
   };
   return {
-    read() {
+    async read() {
       // The flow may queue messages of its own until it reads, and the comparison must see those.
       if (!isWatching) watchCentre(connection, reading, intake, closed.signal).catch(fail);
       isWatching = true;
-      return buffer.read();
+      const records = await buffer.read();
+      if (records !== null) await mirror?.saveOwnWrites(records);
+      return records;
     },
     async done(records: readonly Received[]) {
       for (const { message } of records) {

@@ -14,7 +14,7 @@ export interface RemoteValue {
   readonly userProperties: Iterable<UserProperty>;
   /** The earliest monotonic time at which it can have been set or deleted; NaN if unknown. */
   readonly setAtMs: number;
-  /** The latest such time. */
+  /** The latest monotonic time at which it can have been set or deleted; NaN if unknown. */
   readonly setByMs: number;
 }
 

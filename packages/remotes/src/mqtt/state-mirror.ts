@@ -32,6 +32,7 @@ const anyValue = -1;
 export class StateMirror {
   readonly #state: NonNullable<FlowContext['state']>;
   readonly #clock: Clock;
+  readonly #brokerId: string;
   /** For each topic whose value the remote is about to repeat, the checksum of the value here. */
   readonly #repeats: Map<string, number>;
   /**
@@ -44,8 +45,12 @@ export class StateMirror {
   /** The centre has returned all values that this broker accepted before this monotonic time. */
   #echoedUntilMs = Number.NEGATIVE_INFINITY;
 
+  /** A centre's messages may be older than the values here, because its backlog is still arriving. */
+  #mayBeOld = false;
+
   /** Call it before subscribing. Null if the flow does not copy retained values. */
-  static async open({ state, clock }: FlowContext): Promise<StateMirror | null> {
+  static async open(flow: FlowContext): Promise<StateMirror | null> {
+    const { state } = flow;
     const backlogs = await state?.backlogs();
     if (!backlogs) return null;
     const [isBehind, ...uploads] = backlogs.map(one => one.doneUpTo < one.lastNumber);
@@ -58,16 +63,13 @@ export class StateMirror {
       // A value that was written here may still be on its way, and will then replace the remote's.
       else if (uploads.includes(true)) repeats.set(topic, anyValue);
     }
-    return new StateMirror(state!, clock, repeats);
+    return new StateMirror(flow, repeats);
   }
 
-  private constructor(
-    state: NonNullable<FlowContext['state']>,
-    clock: Clock,
-    repeats: Map<string, number>,
-  ) {
-    this.#state = state;
+  private constructor({ state, clock, brokerId }: FlowContext, repeats: Map<string, number>) {
+    this.#state = state!;
     this.#clock = clock;
+    this.#brokerId = brokerId;
     this.#repeats = repeats;
   }
 
@@ -97,14 +99,30 @@ export class StateMirror {
       : record;
   }
 
+  /**
+   * Call it before the records are queued. A restored centre sends the backlog of its backup again, so
+   * each own write that a record is about to replace first goes back to the centre, if it is the newer one.
+   */
+  async saveOwnWrites(records: readonly SourceRecord[]): Promise<void> {
+    if (!this.#mayBeOld) return;
+    const replacing = records.filter(({ retain, properties }) => {
+      const sender = marksOf(properties.userProperties).at(-1)?.who.split('@')[0];
+      return retain && sender !== this.#brokerId;
+    });
+    if (replacing.length > 0)
+      await this.#state.offer([...new Set(replacing.map(({ topic }) => topic))]);
+  }
+
   /** Compares the values with a centre's, once both sides have worked off their backlogs. */
   async compare(client: Client, filter: string, intake: Intake, stop: AbortSignal): Promise<void> {
+    this.#mayBeOld = true;
     for (let pauseMs = pollMs; !stop.aborted; pauseMs = Math.min(2 * pauseMs, busyMsMax)) {
       const isDone = await this.#compareOnce(client, filter, intake, stop);
       this.#changed = null;
-      if (isDone) return;
+      if (isDone) break;
       await sleep(this.#clock, pauseMs, stop);
     }
+    this.#mayBeOld = false;
   }
 
   /** The remote repeats each value once, so a further equal message is a new one. */
@@ -136,6 +154,7 @@ export class StateMirror {
     await intake.stored(() => {
       this.#changed = changed;
     });
+    this.#mayBeOld = false;
     await this.#workOff(stop);
     const values = await this.#state.values();
     if (stop.aborted || sumOf(values) === sum) return true;

@@ -40,9 +40,6 @@ class SiteRun {
   readonly #writtenAt = new Map<string, number[]>(topics.map(topic => [topic, []]));
   /** The topics whose newest value the site has written. */
   readonly #sites = new Set<string>();
-  /** The topics whose writes at the centre in this round may still wait for the site, and those in the backup. */
-  readonly #queued = new Set<string>();
-  #queuedInBackup = new Set<string>();
   #backup: Backup | undefined;
   #backupSecond = 0;
   #hasRestored = false;
@@ -71,13 +68,11 @@ class SiteRun {
       if (step === backupAt) {
         this.#backup = await this.#restored?.backup();
         this.#backupSecond = this.#second;
-        this.#queuedInBackup = new Set(this.#queued);
       }
       await (random.chance(0.7) ? this.#publish() : this.#disturb());
       await clock.advance(random.pick([0, 5, 30, 200, 3000]));
     }
     await this.#pair.settle();
-    this.#queued.clear();
     this.#checkValues();
     await this.#checkMessages();
   }
@@ -102,7 +97,6 @@ class SiteRun {
     this.#newest.set(topic, value);
     if (isAtSite) this.#sites.add(topic);
     else this.#sites.delete(topic);
-    if (!isAtSite && fields.qos === 1) this.#queued.add(topic);
     // The refill of a restored centre replaces a value that is written while the site asks for it.
     const mayMeetRefill = this.#hasRestored && this.#restored === centre;
     if (isShared && !isAtSite && mayMeetRefill) this.#newest.delete(topic);
@@ -129,9 +123,8 @@ class SiteRun {
       // A site knows only the second of a value, so it cannot order two on both sides of its backup.
       const lastTwo = this.#writtenAt.get(topic)!.slice(-2);
       const isTied = lastTwo.filter(second => second === this.#backupSecond).length === 2;
-      // A restored centre has lost its own writes, and sends those again that were waiting for the site.
-      const isLost = !this.#sites.has(topic) || this.#queuedInBackup.has(topic);
-      if (isCentre ? isLost : isTied) this.#newest.delete(topic);
+      // A restored centre has lost its own writes.
+      if (isCentre ? !this.#sites.has(topic) : isTied) this.#newest.delete(topic);
     }
   }
 
