@@ -13,15 +13,13 @@ const { pingreq, pingresp, puback, pubcomp, publish, pubrec, pubrel } = PacketTy
 /** Answers a packet as a client does. */
 function answer(client: RawClient, packet: Packet): void {
   if (packet.type !== publish && packet.type !== pubrel) return;
-  const type = packet.type === pubrel ? pubcomp : packet.qos === 1 ? puback : pubrec;
+  const type = packet.type !== publish ? pubcomp : packet.qos === 1 ? puback : pubrec;
   client.send({ type, packetId: packet.packetId, reasonCode: 0 });
 }
 
 async function burst(count: number, connect: Partial<ConnectPacket>, options: BrokerOptions = {}) {
   const bench = testBroker(options);
-  bench.broker.setClientLimits([
-    { kind: 'clientId', value: 'limited', inflightMax: 50 },
-  ]);
+  bench.broker.setClientLimits([{ kind: 'clientId', value: 'limited', inflightMax: 50 }]);
   const client = await bench.connected({ clientId: 'reader', keepAlive: 60, ...connect });
   await subscribe(client, 't');
   const add = (qos: 1 | 2 = 1): void => {

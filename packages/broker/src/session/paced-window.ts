@@ -10,7 +10,7 @@ import type { QueueOwner } from './session-queue.ts';
 import { storedInflightMax } from './session-store.ts';
 
 /** The least window. It is Mosquitto's default, which slow clients are known to cope with. */
-export const pacedInflightMin = 20;
+const pacedInflightMin = 20;
 
 /** The Receive Maximum that applies if the property is absent. */
 export const receiveMaximumDefault = 65_535;
@@ -54,7 +54,10 @@ export class Pace {
 }
 
 /** Sets `inflightMax` and `pace` for the session's new outlet. */
-export function openWindow(session: WindowOwner, receiveMaximum = receiveMaximumDefault): void {
+export function openWindow(
+  session: WindowOwner,
+  receiveMaximum: number = receiveMaximumDefault,
+): void {
   const { limits, chosenBounds } = session.context;
   const own = session.ownLimits?.limits;
   const silenceTicks = session.outlet!.allowedTicks ?? 0;

@@ -2,14 +2,13 @@
  * The limits that hold strictly only if a user has set them. In place of the others, the broker does
  * what loses no message: a queue gets a share of a pool, and a window follows its client's pace.
  */
-import type { Limits } from './limits.ts';
 
 export const chosenBoundNames = [
   'queueMessagesMax',
   'queueBytesMax',
   'inflightMax',
   'slowClientTimeoutMs',
-] as const satisfies readonly (keyof Limits)[];
+] as const;
 
 export type ChosenBounds = { [name in (typeof chosenBoundNames)[number]]?: number | undefined };
 export type QueueBounds = Pick<ChosenBounds, 'queueMessagesMax' | 'queueBytesMax'>;
