@@ -13,7 +13,7 @@ import { readTree } from './tree.ts';
 const linesMax: Readonly<Record<string, number>> = {
   admin: 15_600,
   auth: 5_150,
-  broker: 41_900,
+  broker: 42_000,
   cli: 12_100,
   client: 12_050,
   'cluster-nats': 1_350,

@@ -18,7 +18,8 @@ const filler = 'x'.repeat(1000);
 
 async function slowReader(): Promise<TestBroker & { slow: RawClient }> {
   const bench = testBroker({ limits: { outboundBytesMax: budget } });
-  const slow = await bench.connected({ clientId: 'slow', keepAlive: 10 });
+  const properties = { receiveMaximum: 1000 };
+  const slow = await bench.connected({ clientId: 'slow', keepAlive: 10, properties });
   await subscribe(slow, '#');
   slow.stream.pause();
   return { ...bench, slow };
