@@ -2,6 +2,7 @@
 
 export { allowsByClientId } from './acl/acl-rule.ts';
 export { covers, overlaps } from './acl/filter-relations.ts';
+export { mosquittoAclParser } from './acl/mosquitto-acl.ts';
 export { RuleIndex } from './acl/rule-index.ts';
 export { certificateNames } from './certificate/certificate-authenticator.ts';
 export {
@@ -18,7 +19,7 @@ export { nameAttribute } from './ldap/name-attribute.ts';
 export { algorithmFault } from './password/hex-hash.ts';
 export { mosquittoHash } from './password/mosquitto-hash.ts';
 export { scramHash } from './password/scram-hash.ts';
-export { userNameFault, withoutUser, withUser } from './password/user-file.ts';
+export { userNameFault, userParser, withoutUser, withUser } from './password/user-file.ts';
 export { PasswordFile } from './password/user-list.ts';
 export { checkUser } from './password/user-record.ts';
 export { UserStore } from './password/user-store.ts';

@@ -1,26 +1,40 @@
 /**
  * One reload checks a file of users or rules, warns of its doubtful lines, and loads it. These steps
- * share one parse, because a large file holds up all clients while it is parsed.
+ * share one parse, which can be made ahead and in turns, so that a large file holds up no client.
  */
+import { atOnce, BoundedMap, type Steps } from '@godwit/runtime/internal';
 import type { LineFault } from './file-fault-error.ts';
 
-/** Without `onDoubt`, a parser must throw for a doubtful line. */
-type Parser<T> = (file: string, text: string, onDoubt?: (doubt: LineFault) => void) => T;
+type OnDoubt = (doubt: LineFault) => void;
+
+/** Yields after each line. Without `onDoubt`, it must throw for a doubtful line. */
+type Parser<T> = (file: string, text: string, onDoubt?: OnDoubt) => Steps<T>;
 
 interface Origin {
-  readonly file: string;
   readonly text: string;
   readonly doubts: readonly LineFault[];
 }
 
-/** The parser, which now reuses its last result for the same input, unless that has been collected. */
-export function parsingOnce<T extends object>(parse: Parser<T>): Parser<T> {
-  const origins = new WeakMap<T, Origin>();
-  let last: WeakRef<T> | undefined;
-  return (file, text, onDoubt) => {
-    const known = last?.deref();
-    const origin = known && origins.get(known);
-    if (origin?.file === file && origin.text === text && (onDoubt || origin.doubts.length === 0)) {
+const filesMax = 64;
+
+/** Reuses the last result for the same file and text, unless that has been collected. */
+export class SharedParser<T extends object> {
+  readonly #parse: Parser<T>;
+  readonly #origins = new WeakMap<T, Origin>();
+  readonly #last = new BoundedMap<string, WeakRef<T>>(filesMax);
+
+  constructor(parse: Parser<T>) {
+    this.#parse = parse;
+  }
+
+  parse(file: string, text: string, onDoubt?: OnDoubt): T {
+    return atOnce(this.steps(file, text, onDoubt));
+  }
+
+  *steps(file: string, text: string, onDoubt?: OnDoubt): Steps<T> {
+    const known = this.#last.get(file)?.deref();
+    const origin = known && this.#origins.get(known);
+    if (origin?.text === text && (onDoubt || origin.doubts.length === 0)) {
       for (const doubt of origin.doubts) onDoubt?.(doubt);
       return known!;
     }
@@ -29,9 +43,9 @@ export function parsingOnce<T extends object>(parse: Parser<T>): Parser<T> {
       doubts.push(doubt);
       onDoubt?.(doubt);
     };
-    const result = parse(file, text, onDoubt && note);
-    origins.set(result, { file, text, doubts });
-    last = new WeakRef(result);
+    const result = yield* this.#parse(file, text, onDoubt && note);
+    this.#origins.set(result, { text, doubts });
+    this.#last.set(file, new WeakRef(result));
     return result;
-  };
+  }
 }

@@ -16,6 +16,7 @@ export {
 export { guardFormulas, unguardFormulas } from './formula-guard.ts';
 export { Pace } from './pace.ts';
 export { plainIntegers } from './random.ts';
+export { atOnce, inTurns, type Steps } from './steps.ts';
 export { isTimeField, strftime } from './strftime.ts';
 export { waitAtMost } from './wait-at-most.ts';
 export { worstAlarm } from './worst-alarm.ts';

@@ -2,8 +2,9 @@
  * Parses Mosquitto's acl_file. As in Mosquitto, any subscription is allowed and read access is
  * checked on delivery. `user` and `topic` lines take precedence over `pattern` lines.
  */
+import type { Steps } from '@godwit/runtime/internal';
 import { FileFaultError, type LineFault } from '../file-fault-error.ts';
-import { parsingOnce } from '../parse-once.ts';
+import { SharedParser } from '../parse-once.ts';
 import { Acl } from './acl.ts';
 import { type AclAction, type AclRule, placeholders } from './acl-rule.ts';
 import { isTopicFilter } from './filter-relations.ts';
@@ -14,7 +15,7 @@ const access: Readonly<Record<string, readonly AclAction[]>> = {
   readwrite: ['receive', 'publish'],
   deny: ['receive', 'publish'],
 };
-const aclOnce = parsingOnce(aclIn);
+export const mosquittoAclParser: SharedParser<Acl> = new SharedParser(aclIn);
 
 /**
  * @param file its name, for errors
@@ -26,15 +27,16 @@ export function parseMosquittoAcl(
   text: string,
   onDoubt: (doubt: LineFault) => void = () => {},
 ): Acl {
-  return aclOnce(file, text, onDoubt);
+  return mosquittoAclParser.parse(file, text, onDoubt);
 }
 
-function aclIn(file: string, text: string, onDoubt?: (doubt: LineFault) => void): Acl {
+function* aclIn(file: string, text: string, onDoubt?: (doubt: LineFault) => void): Steps<Acl> {
   const topics: AclRule[] = [];
   const patterns: AclRule[] = [];
   const faults: LineFault[] = [];
   let user: string | null = null;
   for (const [index, raw] of text.split(/\r\n?|\n/).entries()) {
+    yield;
     const line = index + 1;
     const [keyword, rest] = halves(raw.trim());
     if (keyword === '' || keyword.startsWith('#')) continue;

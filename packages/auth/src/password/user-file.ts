@@ -2,9 +2,10 @@
  * Parses and edits the text of a password file: one `name:hash` line for each user. The caller does
  * the file I/O, and other modules implement the hashes.
  */
+import type { Steps } from '@godwit/runtime/internal';
 import type { AclRule } from '../acl/acl-rule.ts';
 import { FileFaultError, type LineFault } from '../file-fault-error.ts';
-import { parsingOnce } from '../parse-once.ts';
+import { SharedParser } from '../parse-once.ts';
 import { argon2Check } from './argon2-hash.ts';
 import { bcryptCheck, bcryptCostMax } from './bcrypt-hash.ts';
 import { hexCheck } from './hex-hash.ts';
@@ -38,7 +39,7 @@ export interface OldPasswords {
 const usersMax = 1_000_000;
 /** Longest user name that fits in CONNECT. */
 export const nameBytesMax = 65_535;
-const usersOnce = parsingOnce(usersIn);
+export const userParser: SharedParser<ReadonlyMap<string, User>> = new SharedParser(usersIn);
 
 /**
  * Users by name. Lines that are empty or begin with `#` are passed over.
@@ -52,17 +53,18 @@ export function parseUsers(
   text: string,
   onSkipped?: (fault: LineFault) => void,
 ): ReadonlyMap<string, User> {
-  return usersOnce(file, text, onSkipped);
+  return userParser.parse(file, text, onSkipped);
 }
 
-function usersIn(
+function* usersIn(
   file: string,
   text: string,
   onSkipped?: (fault: LineFault) => void,
-): ReadonlyMap<string, User> {
+): Steps<ReadonlyMap<string, User>> {
   const users = new Map<string, User>();
   const faults: LineFault[] = [];
   for (const [index, line] of linesOf(text).entries()) {
+    yield;
     if (line.trim() === '' || line.trim().startsWith('#')) continue;
     const [name, hash] = partsOf(line);
     // Mosquitto ignores what follows a second colon.

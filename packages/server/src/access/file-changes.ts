@@ -1,45 +1,67 @@
 /** Finds what a reload of the password and rule files has changed, for the audit log. */
 import type { AuditChange } from '@godwit/admin';
 import type { AclRule } from '@godwit/auth';
+import { systemClock } from '@godwit/runtime';
+import { inTurns, type Steps } from '@godwit/runtime/internal';
 import type { Security } from './security.ts';
-
-/** Remembers the users and rules of the files. @returns a function that lists the changes since */
-export function watchFiles(security: Security): () => AuditChange[] {
-  const users = security.fileHashes();
-  const rules = security.fileRules();
-  return () => [
-    ...userChanges(users, security.fileHashes()),
-    ...ruleChanges(rules, security.fileRules()),
-  ];
-}
 
 type Hashes = ReturnType<Security['fileHashes']>;
 
-function* userChanges(before: Hashes, after: Hashes): Generator<AuditChange> {
+/** Remembers the users and rules of the files. @returns a function that lists the changes since */
+export function watchFiles(security: Security): () => Promise<AuditChange[]> {
+  const users = security.fileHashes();
+  const rules = security.fileRules();
+  return async () => {
+    const [usersNow, rulesNow] = [security.fileHashes(), security.fileRules()];
+    return [
+      ...(await inTurns(systemClock, userChanges(users, usersNow))),
+      ...(await inTurns(systemClock, ruleChanges(rules, rulesNow))),
+    ];
+  };
+}
+
+function* userChanges(before: Hashes, after: Hashes): Steps<AuditChange[]> {
+  const changes: AuditChange[] = [];
   for (const file of new Set([...before.keys(), ...after.keys()])) {
     const [old, now] = [before, after].map(all => all.get(file) ?? new Map<string, string>());
-    for (const name of new Set([...old.keys(), ...now.keys()])) {
+    for (const name of Iterator.concat(
+      old.keys(),
+      now.keys().filter(one => !old.has(one)),
+    )) {
+      yield;
       if (old.get(name) === now.get(name)) continue;
       const shown = now.has(name) ? { file, hasNewPassword: true } : null;
-      yield { kind: 'users', name, before: old.has(name) ? { file } : null, after: shown };
+      changes.push({ kind: 'users', name, before: old.has(name) ? { file } : null, after: shown });
     }
   }
+  return changes;
 }
 
 /** Compares rules without their lines, which move whenever one is inserted above. */
-function* ruleChanges(
-  before: readonly AclRule[],
-  after: readonly AclRule[],
-): Generator<AuditChange> {
-  const [old, now] = [before, after].map(
-    rules => new Map(rules.map(rule => [JSON.stringify({ ...rule, place: undefined }), rule])),
-  );
-  for (const { place, ...rule } of onlyIn(old, now))
-    yield { kind: 'rules', name: place, before: rule, after: null };
-  for (const { place, ...rule } of onlyIn(now, old))
-    yield { kind: 'rules', name: place, before: null, after: rule };
+function* ruleChanges(before: readonly AclRule[], after: readonly AclRule[]): Steps<AuditChange[]> {
+  const changes: AuditChange[] = [];
+  const [old, now] = [yield* byText(before), yield* byText(after)];
+  for (const { place, ...rule } of yield* onlyIn(old, now))
+    changes.push({ kind: 'rules', name: place, before: rule, after: null });
+  for (const { place, ...rule } of yield* onlyIn(now, old))
+    changes.push({ kind: 'rules', name: place, before: null, after: rule });
+  return changes;
 }
 
-function* onlyIn(one: Map<string, AclRule>, other: Map<string, AclRule>): Generator<AclRule> {
-  for (const [text, rule] of one) if (!other.has(text)) yield rule;
+function* byText(rules: readonly AclRule[]): Steps<Map<string, AclRule>> {
+  const found = new Map<string, AclRule>();
+  for (const rule of rules) {
+    found.set(JSON.stringify({ ...rule, place: undefined }), rule);
+    yield;
+  }
+  return found;
+}
+
+function* onlyIn(one: Map<string, AclRule>, other: Map<string, AclRule>): Steps<AclRule[]> {
+  const rules: AclRule[] = [];
+  for (const [text, rule] of one) {
+    if (!other.has(text)) rules.push(rule);
+    yield;
+  }
+  return rules;
 }

@@ -34,7 +34,7 @@ import { filledMountPoint } from '@godwit/broker/internal';
 import { ReasonCode } from '@godwit/protocol';
 import { isThenable, systemClock } from '@godwit/runtime';
 import type { AuthConfig, AuthenticatorConfig, Config, ListenerConfig } from '../config/config.ts';
-import { doubtsAbout, UnusableFileError } from '../config/files/security-files.ts';
+import { doubtsAbout, UnusableFileError, withParsedFiles } from '../config/files/security-files.ts';
 import type { Access } from '../config/live-keys.ts';
 import { AccessRules } from './access-rules.ts';
 import { AuthenticatorSet, type Opened } from './logins/authenticator-set.ts';
@@ -121,7 +121,11 @@ export class Security {
    *
    * @throws Error when one cannot be used; then all stay
    */
-  async use(access: Access): Promise<void> {
+  use(access: Access): Promise<void> {
+    return withParsedFiles(access, () => this.#use(access));
+  }
+
+  async #use(access: Access): Promise<void> {
     const { listeners = this.#access.listeners ?? [] } = access;
     checkNames(listeners, this.listeners);
     const opened = await Promise.all(
@@ -427,7 +431,11 @@ export class Security {
    * Reloads all files. An unusable file leaves its previous contents in force.
    * @returns the errors of the unusable files
    */
-  async reload(): Promise<readonly string[]> {
+  reload(): Promise<readonly string[]> {
+    return withParsedFiles(this.#access, () => this.#reloadFiles());
+  }
+
+  async #reloadFiles(): Promise<readonly string[]> {
     const faults: string[] = [];
     const attempt = async (read: () => unknown): Promise<void> => {
       try {

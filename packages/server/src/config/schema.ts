@@ -1,6 +1,6 @@
 /**
  * Checks a configuration against the tables of keys in `sections`, and fills in their defaults. A
- * validation library would take a fifth of a small broker's memory for this.
+ * validation library would take a tenth of a small broker's memory for this.
  */
 import { type Key, type KeyTable, type KeyType, table } from '@godwit/runtime/config-keys';
 import type { Config } from './config.ts';
@@ -81,7 +81,7 @@ function isTable(value: unknown): value is Record<string, unknown> {
   );
 }
 
-/** For the types that fill in nothing. */
+/** Whether a value fits a type that has no defaults to fill in. */
 function accepts(type: KeyType, given: unknown): boolean {
   switch (type.kind) {
     case 'boolean':

@@ -8,15 +8,52 @@ import {
   parseMosquittoAcl,
   parseUsers,
 } from '@godwit/auth';
-import { FileFaultError, publicKey, secretKey } from '@godwit/auth/internal';
+import {
+  FileFaultError,
+  mosquittoAclParser,
+  publicKey,
+  secretKey,
+  userParser,
+} from '@godwit/auth/internal';
+import { systemClock } from '@godwit/runtime';
+import { inTurns, type Steps } from '@godwit/runtime/internal';
 import { readTextFile, trimPem, whyUnreadable } from '@godwit/runtime/text-file';
 import type { AclConfig, AuthConfig } from '../config.ts';
 import { ConfigError, type ConfigIssue } from '../config-error.ts';
 import { Layers } from '../layers.ts';
+import type { Access } from '../live-keys.ts';
 import { clientIdRuleIssue } from './client-id-rule.ts';
 
 const rulesMax = 100_000;
 const membersMax = 1_000_000;
+
+/** Parses the files of users and Mosquitto's rules in turns, so that `work` can read them without a stall. */
+export async function withParsedFiles<T>(
+  { authenticators, acl, listeners = [] }: Access,
+  work: () => T | Promise<T>,
+): Promise<T> {
+  const ruleFiles = [acl.mosquittoFile, ...listeners.map(one => one.mosquittoAclFile)];
+  const files = [
+    ...authenticators.map(({ file }) => [file, userParser] as const),
+    ...ruleFiles.map(file => [file, mosquittoAclParser] as const),
+  ];
+  // The parsers hold their results only weakly.
+  const held: object[] = [];
+  for (const [file, parser] of files) {
+    if (file === undefined) continue;
+    try {
+      const steps: Steps<object> = parser.steps(file, textOf(file), () => {});
+      held.push(await inTurns(systemClock, steps));
+    } catch {
+      // `work` reports an unusable file.
+    }
+  }
+  try {
+    return await work();
+  } finally {
+    held.length = 0;
+  }
+}
 
 /** @throws ConfigError listing the invalid lines; Error if the file is unreadable */
 export function readUsers(file: string, skipsInvalid = false): void {
