@@ -15,7 +15,7 @@ import { explainingBan } from '../ban-query.ts';
 import type { CliCommand } from '../cli-command.ts';
 import { debugTo } from '../debug.ts';
 import { ExitCode } from '../exit-code.ts';
-import { linesOf } from '../lines.ts';
+import { lineBatchesOf } from '../lines.ts';
 import { type ReconnectValues, reconnectingClient } from '../reconnection.ts';
 import { UsageError, unreadableFile } from '../usage-error.ts';
 
@@ -78,8 +78,9 @@ async function publish(values: Values, clock: Clock): Promise<number> {
   try {
     await explainingBan(client, client.ready(), url, options);
     debug.connected(client);
-    const send = async (bytes: Uint8Array): Promise<void> => {
-      debug.published(topic, bytes, await client.publish(topic, bytes, init));
+    const send = (bytes: Uint8Array): Promise<unknown> => {
+      const sent = client.publish(topic, bytes, init);
+      return values.debug ? sent.then(result => debug.published(topic, bytes, result)) : sent;
     };
     if (payload === undefined) await publishLines(process.stdin, client, send);
     else await publishRepeatedly(values, clock, () => send(payload));
@@ -114,7 +115,7 @@ async function fileContent(file: string): Promise<Uint8Array> {
 async function publishRepeatedly(
   { repeat, repeatDelay }: Values,
   clock: Clock,
-  send: () => Promise<void>,
+  send: () => Promise<unknown>,
 ): Promise<void> {
   for (let count = 1; count <= repeat; count++) {
     await send();
@@ -128,25 +129,41 @@ async function publishRepeatedly(
 async function publishLines(
   input: NodeJS.ReadStream,
   client: Client,
-  send: (line: Uint8Array) => Promise<void>,
+  send: (line: Uint8Array) => Promise<unknown>,
 ): Promise<void> {
-  const sending = new Set<Promise<void>>();
-  const failed = Promise.withResolvers<never>();
-  failed.promise.catch(() => {});
+  let [open, wake] = [0, (): void => {}];
+  let failure: { readonly error: unknown } | undefined;
+  const onSent = (): void => {
+    open -= 1;
+    wake();
+  };
+  const onFailed = (error: unknown): void => {
+    failure ??= { error };
+    onSent();
+  };
+  const waitUntilOpen = async (count: number): Promise<void> => {
+    while (open > count && failure === undefined) {
+      await new Promise<void>(resolve => {
+        wake = resolve;
+      });
+    }
+    if (failure !== undefined) throw failure.error;
+  };
   void client.closed.then(error => {
     if (error === undefined) return;
-    failed.reject(error);
+    onFailed(error);
     // End the input, or the loop below would see the error only after another line.
     input.destroy(error);
   });
   try {
-    for await (const line of linesOf(input)) {
-      const sent = send(line).finally(() => sending.delete(sent));
-      sending.add(sent);
-      sent.catch(failed.reject);
-      if (sending.size >= linesInflightMax) await sending.values().next().value;
+    for await (const lines of lineBatchesOf(input)) {
+      for (const line of lines) {
+        open += 1;
+        send(line).then(onSent, onFailed);
+        if (open >= linesInflightMax) await waitUntilOpen(linesInflightMax - 1);
+      }
     }
-    await Promise.race([Promise.all(sending), failed.promise]);
+    await waitUntilOpen(0);
   } finally {
     input.destroy();
   }

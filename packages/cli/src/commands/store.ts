@@ -16,6 +16,7 @@ import { Command } from 'commander';
 import { integer } from '../arguments/numbers.ts';
 import type { CliCommand } from '../cli-command.ts';
 import { ExitCode } from '../exit-code.ts';
+import { JoinedOutput } from '../joined-output.ts';
 import { linesOf } from '../lines.ts';
 import { withProgress } from '../progress.ts';
 import { handOverData } from '../service-user/ownership.ts';
@@ -243,10 +244,11 @@ async function compact(folder: string, { json }: Values): Promise<number> {
 
 async function exportTo(folder: string, { out }: Values): Promise<number> {
   if (out === undefined) {
-    const { stdout } = process;
+    const output = new JoinedOutput(process.stdout);
     await exportStore(folder, async line => {
-      if (!stdout.write(line)) await new Promise(resolve => stdout.once('drain', resolve));
+      await output.write(Buffer.from(line));
     }).finally(() => handOver(folder));
+    await output.flush();
   } else {
     await TextFile.write(out, file =>
       workIn(

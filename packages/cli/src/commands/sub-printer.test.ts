@@ -5,7 +5,7 @@ import { suite, test } from 'node:test';
 import type { Message } from '@godwit/client';
 import { Printer, type PrinterOptions } from './sub-printer.ts';
 
-const message = (topic: string, retain = false): Message => ({ topic, retain }) as Message;
+const message = (topic: string, retain = false): Message => ({ topic, retain, qos: 1 }) as Message;
 
 async function run(options: Omit<PrinterOptions, 'print'>, messages: readonly Message[]) {
   const output = new PassThrough();

@@ -1,8 +1,8 @@
 /** Filters and prints the messages of `sub`, and decides when to stop. */
-import { once } from 'node:events';
 import type { Writable } from 'node:stream';
 import type { Message } from '@godwit/client';
 import { topicMatchesFilter } from '@godwit/protocol';
+import { JoinedOutput } from '../joined-output.ts';
 
 export interface PrinterOptions {
   /** The bytes to print for a message. */
@@ -17,14 +17,14 @@ export interface PrinterOptions {
 }
 
 export class Printer {
-  readonly #output: Writable;
+  readonly #output: JoinedOutput;
   readonly #options: PrinterOptions;
   #left: number;
   #isGone: boolean;
 
   /** @param onGone called when nobody reads the output any longer */
   constructor(output: Writable, options: PrinterOptions, onGone: () => void) {
-    this.#output = output;
+    this.#output = new JoinedOutput(output);
     this.#options = options;
     this.#left = options.count ?? Number.POSITIVE_INFINITY;
     this.#isGone = false;
@@ -50,8 +50,11 @@ export class Printer {
     if (onRetained && message.retain && message.payload.length > 0) onRetained(message.topic);
     if (skipRetained && message.retain) return false;
     this.#left -= 1;
-    const isReady = this.#output.write(print(message));
-    if (!isReady) await once(this.#output, 'drain').catch(() => {});
+    const output = this.#output;
+    // A message is written before it is acknowledged.
+    const isUrgent = message.qos !== 0 || this.#left === 0;
+    const waiting = output.write(print(message)) ?? (isUrgent ? output.flush() : undefined);
+    if (waiting !== undefined) await waiting;
     return this.#left === 0;
   }
 }

@@ -9,6 +9,7 @@ import { z } from 'zod';
 type LineRecord = ArchiveRecord | ArchivedChunk;
 
 const formatVersion = 1;
+const utf8 = new TextDecoder('utf-8', { fatal: true });
 
 /** The first line of an archive. */
 const header = { archive: 'godwit', version: formatVersion };
@@ -156,7 +157,7 @@ export async function* archiveRecords(
 
 function parse(line: number, bytesOfLine: Uint8Array): unknown {
   try {
-    return JSON.parse(new TextDecoder('utf-8', { fatal: true }).decode(bytesOfLine));
+    return JSON.parse(utf8.decode(bytesOfLine));
   } catch (error) {
     throw new ArchiveError(line, 'is not JSON in UTF-8', { cause: error });
   }
@@ -185,10 +186,12 @@ function plain(value: unknown): unknown {
   if (value instanceof Uint8Array) return Buffer.from(value).toString('base64');
   if (Array.isArray(value)) return value.map(plain);
   if (typeof value !== 'object' || value === null) return value;
-  const entries = Object.entries(value)
-    .filter(([name, each]) => !isDefault(name, each))
-    .map(([name, each]) => [name, plain(name === 'properties' ? inOrder(each) : each)]);
-  return Object.fromEntries(entries);
+  const fields: Record<string, unknown> = {};
+  for (const name in value) {
+    const each = value[name as keyof object];
+    if (!isDefault(name, each)) fields[name] = plain(name === 'properties' ? inOrder(each) : each);
+  }
+  return fields;
 }
 
 /** Sorts properties by name, because re-encoding loses the publisher's order. */
@@ -200,5 +203,6 @@ function isDefault(name: string, value: unknown): boolean {
   if (value === null || value === false || value === undefined) return true;
   if (value === 0) return name === 'sentUpTo' || name === 'identifier';
   if (value instanceof Uint8Array || typeof value !== 'object') return false;
-  return name !== 'targets' && Object.keys(value).length === 0;
+  if (Array.isArray(value)) return name !== 'targets' && value.length === 0;
+  return Object.keys(value).length === 0;
 }

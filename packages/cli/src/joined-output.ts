@@ -1,0 +1,45 @@
+/** Joins small writes, because each write to a file or a pipe is a system call of its own. */
+import { once } from 'node:events';
+import type { Writable } from 'node:stream';
+import { systemClock } from '@godwit/runtime';
+
+const joinedBytesMax = 64 * 1024;
+
+export class JoinedOutput {
+  readonly #output: Writable;
+  #parts: Uint8Array[] = [];
+  #length = 0;
+  #isScheduled = false;
+
+  constructor(output: Writable) {
+    this.#output = output;
+  }
+
+  /**
+   * Writes the bytes by the end of this turn of the event loop.
+   * @returns a promise while the output takes no more; it also resolves if the output fails
+   */
+  write(bytes: Uint8Array): Promise<unknown> | undefined {
+    this.#parts.push(bytes);
+    this.#length += bytes.length;
+    if (this.#length >= joinedBytesMax || this.#output.writableNeedDrain) return this.flush();
+    if (this.#isScheduled) return;
+    this.#isScheduled = true;
+    systemClock.defer(() => {
+      this.#isScheduled = false;
+      this.#writeParts();
+    });
+  }
+
+  /** Writes at once. @returns as {@link write} does */
+  flush(): Promise<unknown> | undefined {
+    this.#writeParts();
+    const output = this.#output;
+    return output.writableNeedDrain ? once(output, 'drain').catch(() => {}) : undefined;
+  }
+
+  #writeParts(): void {
+    if (this.#parts.length > 0) this.#output.write(Buffer.concat(this.#parts));
+    [this.#parts, this.#length] = [[], 0];
+  }
+}
