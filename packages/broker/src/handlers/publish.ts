@@ -260,7 +260,7 @@ export class PublishHandler {
       message.setView(view, route.topic, client.clientId, reader.start, isMqtt5);
     else {
       this.#space ??= Buffer.allocUnsafeSlow(spaceBytes);
-      message.setWithTopic(view, route.topic, route.topicBytes, client.clientId, this.#space);
+      message.setWithTopic(view, route, client.clientId, this.#space, isMqtt5);
     }
     if (mountPoint !== '' && view.propertiesEnd > view.propertiesStart)
       message = reencoded(connection, message);

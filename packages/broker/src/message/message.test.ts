@@ -91,7 +91,7 @@ suite('Message', () => {
     for (const topic of ['resolved', '']) {
       const { view } = viewOf(topic, 'text', properties);
       const message = new Message('live');
-      message.setWithTopic(view, 'resolved', topicBytes, 'p', new Uint8Array());
+      message.setWithTopic(view, { topic: 'resolved', topicBytes }, 'p', new Uint8Array(), true);
       const [name, block, payload] = partsOf(message);
       assert.deepEqual([name, payload], ['resolved', 'text']);
       assert.equal(block, '\x02\x01\x02\x03\x04&\x00\x01k\x00\x01v');

@@ -11,7 +11,9 @@ import {
   type PublishView,
   packetIdOffset,
   publishFrameSize,
+  variableByteIntegerLength,
   writePublishHead,
+  writeVariableByteInteger,
 } from '@godwit/protocol/internal';
 import type { CopyArena } from './copy-arena.ts';
 import { FrameCache } from './frame-cache.ts';
@@ -21,6 +23,8 @@ import { SharedBlock } from './shared-block.ts';
 const none = new Uint8Array(0);
 /** A Topic Alias property: identifier and two bytes. */
 const aliasBytes = 3;
+/** The most bytes of a PUBLISH before its topic: the first byte, the Remaining Length and the topic's length. */
+const topicStartMax = 7;
 /** A large payload is copied for this many receivers, up to this size in bytes. */
 const payloadCopiesMax = 2;
 const copiedPayloadBytesMax = 1024 * 1024;
@@ -146,51 +150,64 @@ export class Message implements PublishParts {
 
   /**
    * Copies a PUBLISH with another topic, and without its Topic Alias, which is valid on one connection only.
-   * @param space memory for the copy, if it fits
+   * @param space memory for the copy, if it fits. There it is a whole packet, which receivers need not encode again.
+   * @param withProperties the packet is in the format of MQTT 5.0
    */
   setWithTopic(
     view: PublishView,
-    topic: string,
-    topicBytes: Uint8Array,
+    { topic, topicBytes }: { readonly topic: string; readonly topicBytes: Uint8Array },
     publisher: string,
     space: Uint8Array,
+    withProperties: boolean,
   ): void {
-    const { topicAliasAt, messageExpiryAt, propertiesStart, propertiesEnd } = view;
+    const { topicAliasAt, messageExpiryAt, propertiesStart: from, propertiesEnd, qos } = view;
     const cutAt = topicAliasAt < 0 ? propertiesEnd : topicAliasAt;
     const cutBytes = topicAliasAt < 0 ? 0 : aliasBytes;
-    const topicEnd = topicBytes.length;
-    const payloadStart = topicEnd + propertiesEnd - propertiesStart - cutBytes;
+    const propertiesSize = propertiesEnd - from - cutBytes;
+    const topicEnd = topicStartMax + topicBytes.length;
+    const idEnd = topicEnd + (qos > 0 ? 2 : 0);
+    const propertiesStart =
+      idEnd + (withProperties ? variableByteIntegerLength(propertiesSize) : 0);
+    const payloadStart = propertiesStart + propertiesSize;
     const size = payloadStart + view.payloadEnd - view.payloadStart;
     const bytes = size <= space.length ? space : Buffer.allocUnsafe(size);
-    copyBytes(topicBytes, 0, topicEnd, bytes, 0);
-    copyBytes(view.bytes, propertiesStart, cutAt, bytes, topicEnd);
-    copyBytes(
-      view.bytes,
-      cutAt + cutBytes,
-      propertiesEnd,
-      bytes,
-      topicEnd + cutAt - propertiesStart,
-    );
+    copyBytes(topicBytes, 0, topicBytes.length, bytes, topicStartMax);
+    for (let at = topicEnd; at < idEnd; at += 1) bytes[at] = 1;
+    if (withProperties) writeVariableByteInteger(bytes, idEnd, propertiesSize);
+    copyBytes(view.bytes, from, cutAt, bytes, propertiesStart);
+    copyBytes(view.bytes, cutAt + cutBytes, propertiesEnd, bytes, propertiesStart + cutAt - from);
     copyBytes(view.bytes, view.payloadStart, view.payloadEnd, bytes, payloadStart);
     this.#topic = topic;
     this.bytes = bytes;
-    this.topicStart = 0;
+    this.topicStart = topicStartMax;
     this.topicEnd = topicEnd;
-    this.propertiesStart = topicEnd;
+    this.propertiesStart = propertiesStart;
     this.propertiesEnd = payloadStart;
     this.payloadStart = payloadStart;
     this.payloadEnd = size;
-    this.messageExpiryAt = -1;
-    if (messageExpiryAt >= 0) {
-      const shift = messageExpiryAt > cutAt ? cutBytes : 0;
-      this.messageExpiryAt = topicEnd + messageExpiryAt - propertiesStart - shift;
-    }
+    const shift = propertiesStart - from - (messageExpiryAt > cutAt ? cutBytes : 0);
+    this.messageExpiryAt = messageExpiryAt < 0 ? -1 : messageExpiryAt + shift;
     this.qos = view.qos;
     this.retain = view.retain;
     this.publisher = publisher;
     this.expiresAtMs = 0;
     this.#kept = null;
     this.frames!.reset();
+    if (bytes === space)
+      this.frames!.adopt(bytes, this.#writeFixedHeader(), size, withProperties, qos > 0);
+  }
+
+  /** Writes the bytes of a packet that come before its topic. @returns where the packet starts */
+  #writeFixedHeader(): number {
+    const { bytes, topicStart } = this;
+    const [bodyStart, topicSize] = [topicStart - 2, this.topicEnd - topicStart];
+    const bodySize = this.payloadEnd - bodyStart;
+    const start = bodyStart - variableByteIntegerLength(bodySize) - 1;
+    bytes[start] = publishHeader(this.qos, this.retain, false);
+    writeVariableByteInteger(bytes, start + 1, bodySize);
+    bytes[bodyStart] = topicSize >> 8;
+    bytes[bodyStart + 1] = topicSize;
+    return start;
   }
 
   /**

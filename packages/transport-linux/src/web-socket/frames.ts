@@ -18,6 +18,10 @@ const length64 = 127;
 /** A message may have this many fragments, or one for every 256 bytes of its limit if that is more. */
 const fragmentsMin = 4096;
 
+/** Turns a masking key into a word in the machine's byte order. */
+const maskWord = new Int32Array(1);
+const maskView = new DataView(maskWord.buffer);
+
 /** How the peer's input ended. */
 export interface Ending {
   /** The status to send to the peer. */
@@ -129,16 +133,28 @@ export class FrameDecoder {
     this.#headerBytes = 2;
   }
 
+  /** It may overwrite the masked bytes. */
   #unmask(from: Uint8Array, start: number, size: number, into: Uint8Array, at: number): void {
-    let mask = this.#mask;
-    let done = 0;
     // Views pay off only for longer payloads.
-    if (size >= 128) {
-      const source = new DataView(from.buffer, from.byteOffset + start, size);
-      const target = new DataView(into.buffer, into.byteOffset + at, size);
-      for (; done + 4 <= size; done += 4) target.setInt32(done, source.getInt32(done) ^ mask);
+    if (size < 256) {
+      this.#unmaskBytes(from, start, size, into, at);
+      return;
     }
-    for (; done < size; done += 1) {
+    const headSize = -(from.byteOffset + start) & 3;
+    this.#unmaskBytes(from, start, headSize, from, start);
+    const wordsStart = start + headSize;
+    const words = new Int32Array(from.buffer, from.byteOffset + wordsStart, (size - headSize) >> 2);
+    maskView.setInt32(0, this.#mask);
+    const [mask] = maskWord;
+    for (let index = 0; index < words.length; index += 1) words[index] ^= mask;
+    const tailStart = wordsStart + words.byteLength;
+    this.#unmaskBytes(from, tailStart, start + size - tailStart, from, tailStart);
+    into.set(from.subarray(start, start + size), at);
+  }
+
+  #unmaskBytes(from: Uint8Array, start: number, size: number, into: Uint8Array, at: number): void {
+    let mask = this.#mask;
+    for (let done = 0; done < size; done += 1) {
       mask = (mask << 8) | (mask >>> 24);
       into[at + done] = from[start + done] ^ mask;
     }
