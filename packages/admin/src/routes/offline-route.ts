@@ -64,9 +64,8 @@ export const offlineRoute = route({
       ...query,
       limit: end,
       isWanted: one =>
-        (query.clientId ?? one.clientId) === one.clientId &&
-        (leftovers === undefined ||
-          leftovers === connected.has(programOf(one.clientId, one.username, one.address))),
+        leftovers === undefined ||
+        leftovers === connected.has(programOf(one.clientId, one.username, one.address)),
     });
     return {
       items: items.slice(query.offset),

@@ -1,6 +1,6 @@
 /** Lists the clients that are away, from their sessions, and from their presence records or recent departures. */
 
-import { clientOfRecord, presenceMarker } from '../presence/presence-record.ts';
+import { clientOfRecord, presenceMarker, topicPartOf } from '../presence/presence-record.ts';
 import { walkRecords } from '../presence/walk-records.ts';
 import { clientKey, isOfTenant, tenantOf } from '../shares/qualified-name.ts';
 import { adminClientPrefix } from '../shares/share-map.ts';
@@ -22,6 +22,8 @@ export interface OfflineQuery {
   readonly limit: number;
   /** Only the clients of this tenant. */
   readonly mountPoint?: string | undefined;
+  /** Only the clients with exactly this identifier. */
+  readonly clientId?: string | undefined;
   /** Part of the client identifier, user name, mount point or address, in any case. */
   readonly find?: string | undefined;
   /** Begins with the client that left last, instead of the one that left first. */
@@ -43,7 +45,7 @@ const timeoutMs = 1000;
 
 export async function offlineClients(
   context: InspectContext,
-  { limit, find = '', descending = false, isWanted, mountPoint }: OfflineQuery,
+  { limit, find = '', descending = false, isWanted, mountPoint, clientId: only }: OfflineQuery,
 ): Promise<OfflineClients> {
   const { sessions, retained, clock } = context;
   const first = new TopItems<OfflineClient>(one => one.sinceMs ?? 0, descending, limit);
@@ -54,6 +56,7 @@ export async function offlineClients(
   const add = (one: OfflineClient): void => {
     if (part !== '' && ![one.clientId, one.username, one.address, one.mountPoint].some(hasPart))
       return;
+    if ((only ?? one.clientId) !== one.clientId) return;
     if (!isOfTenant(one, mountPoint) || isWanted?.(one) === false) return;
     total += 1;
     first.add(one);
@@ -78,13 +81,14 @@ export async function offlineClients(
   };
   const isWhole =
     retained.get(presenceMarker) === undefined ||
-    (await walkRecords(context, addRecord, { timeoutMs }));
+    (await walkRecords(context, addRecord, { timeoutMs, topicEnd: topicPartOf(only ?? '') }));
   let seen = 0;
   for (const session of sessions.values()) {
     seen += 1;
     if (seen % sessionsAtOnce === 0) await new Promise<void>(next => clock.defer(next));
     const { clientId, owner, departure, isConnected } = session;
-    if (isConnected || recorded.has(session) || clientId.startsWith(adminClientPrefix)) continue;
+    if (isConnected || (only ?? clientId) !== clientId || recorded.has(session)) continue;
+    if (clientId.startsWith(adminClientPrefix)) continue;
     const {
       username = owner,
       remoteAddress: address = null,

@@ -10,6 +10,8 @@ interface WalkOptions {
   readonly timeoutMs?: number;
   /** The topics to read. Default: all records. */
   readonly filter?: string;
+  /** Reads only the records whose topics end with this. */
+  readonly topicEnd?: string;
 }
 
 /** Steps of the search before other work gets a turn. */
@@ -23,7 +25,7 @@ const stepsAtOnce = 256;
 export async function walkRecords(
   { homes, retained, clock, hookRunner }: WalkContext,
   visit: (topic: string, record: PresenceRecord | null) => void,
-  { timeoutMs, filter = `${presencePrefix}+/#` }: WalkOptions = {},
+  { timeoutMs, topicEnd = '', filter = `${presencePrefix}+/#` }: WalkOptions = {},
 ): Promise<boolean> {
   let wake = (): void => {};
   const walk =
@@ -40,7 +42,7 @@ export async function walkRecords(
       wake = () => answer.resolve(true);
       isWhole = await answer.promise;
       timer?.cancel();
-    } else if (value !== null) {
+    } else if (value?.topic.endsWith(topicEnd)) {
       const clientId = clientIdOf(value.topic);
       if (homes?.owns(clientId) ?? true) {
         const isOurs = value.publisher === '';

@@ -51,7 +51,7 @@ async function presenceOf(
   api: AdminClient,
   { clientId, mountPoint }: { clientId: string; mountPoint?: string },
 ): Promise<Presence | undefined> {
-  const query = { find: clientId, mountPoint, limit: 1000 };
+  const query = { find: clientId, clientId, mountPoint, limit: 1000 };
   const { items } = await api.call('get /offline-clients', { query });
   return items.find(one => one.clientId === clientId && one.sinceMs !== null);
 }
