@@ -1,6 +1,7 @@
 /**
  * The CPU time of each feature through the interface that users call, beside a peer or a stated baseline
- * in the same run. The two sides take turns. The worst ratios come first. It needs Linux and Mosquitto.
+ * in the same run. The two sides take turns. The worst ratios come first. It needs Linux, Mosquitto, and the
+ * servers of `npm run test:systems`.
  *
  *     npm run bench -- every-feature [row pattern] [rounds]
  */
@@ -11,6 +12,7 @@ import { operatorRows } from '../support/every-feature/operator-rows.ts';
 import { programRows } from '../support/every-feature/program-rows.ts';
 import { Pump } from '../support/every-feature/pump.ts';
 import { costOf, type Row, type Side } from '../support/every-feature/row.ts';
+import { serviceRows } from '../support/every-feature/service-rows.ts';
 import { installedCommand } from '../support/installed.ts';
 import { median, shortNumber, table } from '../support/report.ts';
 
@@ -67,7 +69,7 @@ function cellsOf({ row, ownUs, ratio, stallMs }: Result): string[] {
 
 const command = await installedCommand();
 const results: Result[] = [];
-for (const row of [...brokerRows, ...programRows, ...operatorRows].filter(one =>
+for (const row of [...brokerRows, ...programRows, ...serviceRows, ...operatorRows].filter(one =>
   pattern.test(one.name),
 )) {
   try {

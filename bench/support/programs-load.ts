@@ -3,6 +3,8 @@
 import { once } from 'node:events';
 import { createServer as createHttpServer } from 'node:http';
 import { type AddressInfo, createServer, type Server } from 'node:net';
+import { setImmediate } from 'node:timers/promises';
+import { checkerOf, type Reading, writerOf } from './every-feature/plain-services.ts';
 import { readingOf, topicOf } from './every-feature/pump.ts';
 
 /** A program listens on a port, or has rounds, which return their number of messages. */
@@ -115,6 +117,34 @@ const programs: Record<string, (...args: string[]) => Promise<Started>> = {
     });
     await client.subscribeAsync('site/#');
     return 0;
+  },
+  async forwarder(port, count, url) {
+    const write = await writerOf(new URL(url));
+    const client = await (await import('mqtt')).connectAsync(`mqtt://127.0.0.1:${port}`);
+    const waiting: Reading[] = [];
+    let written = 0;
+    const writeAll = async (): Promise<void> => {
+      await setImmediate();
+      while (waiting.length > 0) {
+        const batch = waiting.slice(0, 1000);
+        await write(batch);
+        waiting.splice(0, batch.length);
+        written += batch.length;
+      }
+      if (written % Number(count) === 0) client.publish('done', '');
+    };
+    client.on('message', (topic, bytes) => {
+      if (waiting.push({ topic, payload: bytes }) === 1) void writeAll();
+    });
+    await client.subscribeAsync('site/#', { qos: 1 });
+    return 0;
+  },
+  async aedesWithLogins(url) {
+    const accepts = await checkerOf(new URL(url));
+    const aedes = await (await import('aedes')).Aedes.createBroker();
+    aedes.authenticate = (_, name, password, done) =>
+      void accepts(`${name}`, `${password}`).then(isRight => done(null, isRight));
+    return listen(createServer({ noDelay: true }, socket => aedes.handle(socket)));
   },
   async http() {
     const server = createHttpServer((request, response) => {

@@ -4,7 +4,8 @@ import { appendFileSync, readFileSync } from 'node:fs';
 import { PacketType } from '@godwit/protocol';
 import type { Fixture } from '@godwit/testkit/fixture';
 import { passwordFile, user } from '../feature-settings.ts';
-import { type Chunk, chunksOf, Pump, type PumpOptions } from './pump.ts';
+import { serveApi } from './api.ts';
+import { type Chunk, chunksOf, type Login, Pump, type PumpOptions } from './pump.ts';
 import { mosquitto, type Row, type Server, type Side, serve } from './row.ts';
 
 interface Traffic extends PumpOptions {
@@ -30,6 +31,15 @@ export async function relay(
   const arrived = (count: number): Promise<unknown> =>
     Promise.all([to.more(count), traffic.qos && from.more(count, PacketType.puback)]);
   return { pids: [pid], round: () => from.send(chunks, arrived), pinged: { ...traffic, port } };
+}
+
+/** One client connects a thousand times. */
+export function loginsAt({ pid, port }: Server, login: Login): Side {
+  const round = async (): Promise<number> => {
+    for (let left = 1000; left > 0; left -= 1) (await Pump.open(null, port, login)).close();
+    return 1000;
+  };
+  return { pids: [pid], pinged: { port, ...login }, round };
 }
 
 function trafficRow(name: string, traffic: Traffic): Row {
@@ -81,17 +91,9 @@ const logins: Row = {
     const file = fixture.path('users');
     execFileSync(process.execPath, [command, 'passwd', '-c', '-b', file, user.name, user.password]);
     const rules = 'pattern readwrite #\n';
-    const sideOf = ({ pid, port }: Server): Side => ({
-      pids: [pid],
-      pinged: { port, ...login },
-      async round() {
-        for (let left = 1000; left > 0; left -= 1) (await Pump.open(null, port, login)).close();
-        return 1000;
-      },
-    });
     return [
-      sideOf(await serve(fixture, command, userSettings(fixture, rules, file)[0])),
-      sideOf(await mosquitto(fixture, userSettings(fixture, rules)[2])),
+      loginsAt(await serve(fixture, command, userSettings(fixture, rules, file)[0]), login),
+      loginsAt(await mosquitto(fixture, userSettings(fixture, rules)[2]), login),
     ];
   },
 };
@@ -120,7 +122,7 @@ const reload: Row = {
         return 1;
       },
     });
-    return [sideOf(await serve(fixture, command, own)), sideOf(await mosquitto(fixture, peer))];
+    return [sideOf(await serveApi(fixture, command, own)), sideOf(await mosquitto(fixture, peer))];
   },
 };
 

@@ -1,18 +1,19 @@
 /** The commands and the admin API, beside Mosquitto's commands or a plain Node program. */
 import { execFile } from 'node:child_process';
 import { readFileSync } from 'node:fs';
-import { Agent, request } from 'node:http';
-import { text } from 'node:stream/consumers';
+import { setTimeout } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import { PacketType } from '@godwit/protocol';
 import type { Fixture } from '@godwit/testkit/fixture';
 import { freePort } from '@godwit/testkit/free-port';
+import { Visitor } from '../../../test/support/dashboard/browser.ts';
 import { deviceName, writeFleet } from '../../../test/support/sleeping-fleet.ts';
+import { call, serveApi } from './api.ts';
+import { relay } from './broker-rows.ts';
 import { chunksOf, Pump, readingOf, topicOf } from './pump.ts';
 import { mosquitto, program, type Row, type Side, serve } from './row.ts';
 
 const [lineCount, deviceCount] = [200_000, 50_000];
-const token = 'the-token-of-a-benchmark-on-loopback';
 
 /** Runs a line of the shell in the fixture's folder. `$GODWIT` is the command. */
 function shell({ folder }: Fixture, command: string, line: string): Promise<unknown> {
@@ -95,49 +96,6 @@ function storeRow(name: string, line: string): Row {
   };
 }
 
-async function serveApi(fixture: Fixture, command: string, settings: string[]) {
-  const adminPort = await freePort();
-  const admin = [`admin.port = ${adminPort}`, 'admin.requestsPerSecondMax = 100_000'];
-  const tokens = `admin.tokens = [{ name = "a", file = "${fixture.write('token', token)}", scopes = ["read", "write", "access"] }]`;
-  return { ...(await serve(fixture, command, [...admin, tokens, ...settings])), adminPort };
-}
-
-/** Makes `count` requests, eight at a time. @param bodyOf makes them POSTs */
-async function call(
-  port: number,
-  path: string,
-  count: number,
-  bodyOf?: (n: number) => object,
-): Promise<number> {
-  const agent = new Agent({ keepAlive: true });
-  const headers = { authorization: `Bearer ${token}`, 'content-type': 'application/json' };
-  const options = {
-    host: '127.0.0.1',
-    port,
-    path: `/api/v1${path}`,
-    agent,
-    headers,
-    method: bodyOf ? 'POST' : 'GET',
-  };
-  const callOne = (n: number): Promise<void> =>
-    new Promise((resolve, reject) => {
-      const sent = request(options, answer => {
-        void text(answer).then(body =>
-          answer.statusCode === 200 ? resolve() : reject(new Error(body)),
-        );
-      });
-      sent.on('error', reject).end(bodyOf && JSON.stringify(bodyOf(n)));
-    });
-  const numbers = Array(count).keys();
-  await Promise.all(
-    Array.from({ length: 8 }, async () => {
-      for (const n of numbers) await callOne(n);
-    }),
-  );
-  agent.destroy();
-  return count;
-}
-
 const posts: Row = {
   name: 'POST /messages',
   peer: 'a bare server of Node',
@@ -187,12 +145,71 @@ function fleetRow(
   };
 }
 
+const backup: Row = {
+  name: 'godwit store backup under load, 50,000 devices',
+  peer: 'cp under the same load',
+  warmUpRounds: 1,
+  async start(fixture, command) {
+    await importFleet(fixture, command);
+    const own = await serve(fixture, command, ['storage.dataDir = "data"']);
+    const chunks = () => chunksOf(2000, 200, () => ({ qos: 1 }));
+    const load = await relay(fixture, own, { chunks, filter: 'site/#', qos: 1, isLasting: true });
+    const sideOf = (line: string): Side => ({
+      ...load,
+      async round() {
+        const copying = shell(fixture, command, `rm -rf copy && ${line}`);
+        // The load is the same for both sides, and lasts about as long as a backup.
+        for (let left = 10; left > 0; left -= 1) await Promise.all([load.round(), setTimeout(100)]);
+        await copying;
+        return 1;
+      },
+    });
+    // A segment may go while `cp` runs.
+    return [sideOf('$GODWIT store backup data copy'), sideOf('cp -r data copy; sync -f copy')];
+  },
+};
+
+const pages = ['/', '/problems', '/clients', '/subscriptions', '/topics', '/users'];
+
+const dashboard: Row = {
+  name: 'six pages of the dashboard, 50,000 devices',
+  peer: 'the same pages without devices',
+  warmUpRounds: 1,
+  async start(fixture, command) {
+    await importFleet(fixture, command);
+    const browser = fixture.own(await Visitor.launch());
+    const sideOf = async (folder: string): Promise<Side> => {
+      const adminPort = await freePort();
+      const settings = [
+        `storage.dataDir = "${folder}"`,
+        'presence = {}',
+        `admin.port = ${adminPort}`,
+      ];
+      const { pid, port } = await serve(fixture, command, settings);
+      const look = { width: 1360, height: 850, colorScheme: 'light' } as const;
+      const round = async (): Promise<number> => {
+        await using visitor = await Visitor.come(browser, `http://127.0.0.1:${adminPort}`, look);
+        for (const path of pages) {
+          await visitor.goTo(path);
+          await visitor.page.getByRole('heading', { level: 1 }).waitFor();
+          await setTimeout(500);
+        }
+        return pages.length;
+      };
+      return { pids: [pid], pinged: { port }, round };
+    };
+    return [await sideOf('data'), await sideOf('empty')];
+  },
+};
+
 export const operatorRows: readonly Row[] = [
   pub,
   sub,
   storeRow('import', 'made fleet'),
   storeRow('export', 'data > made'),
+  backup,
   posts,
+  dashboard,
   fleetRow('GET /offline-clients', (_, __, port) => call(port, '/offline-clients', 1)),
   fleetRow('godwit ctl diagnose', (fixture, command, port) =>
     shell(
