@@ -1,4 +1,4 @@
-/** A queue of two stacks. It leaves far less garbage than a `Line`, but removes only at its front. */
+/** A queue of two stacks. Unlike a `Line`, it takes any item, but removes only at its front. */
 
 export class Fifo<T> {
   /** The older items, in reverse order. */

@@ -1,32 +1,64 @@
-/** A queue of unique items that can remove any item in constant time. */
+/**
+ * A queue that can remove any item in constant time. Its items hold the links, so an item is in one line
+ * at most. A `Set` would do, but V8 keeps each of its outgrown tables alive until a full collection.
+ */
 
-export class Line<T> extends Set<T> {
-  /**
-   * An iterator that remembers its position past removed items. Only `peek` creates it, because an
-   * idle iterator keeps removed items from being garbage collected.
-   */
-  #cursor: Iterator<T> | undefined;
+export interface Linked<T extends Linked<T>> {
+  /** The line that holds the item now. */
+  line: Line<T> | undefined;
+  previous: T | undefined;
+  next: T | undefined;
+}
+
+export class Line<T extends Linked<T>> {
+  size = 0;
   #first: T | undefined;
+  #last: T | undefined;
 
   /** Returns the first item without removing it. */
   peek(): T | undefined {
-    if (this.size > 0) {
-      this.#cursor ??= this.values();
-      this.#first ??= this.#cursor.next().value;
-    }
     return this.#first;
   }
 
-  override delete(item: T): boolean {
-    if (item === this.#first) this.#first = undefined;
-    const wasThere = super.delete(item);
-    if (this.size === 0) this.#cursor = undefined;
-    return wasThere;
+  /** Moves an item from its line, if it has one, to the end of this line. */
+  add(item: T): void {
+    item.line?.delete(item);
+    this.#link(item, this.#last, undefined);
   }
 
-  /** Puts items at the front in their order, moving those that are already in the line. */
+  /** Moves items to the front, in their order. */
   unshift(items: readonly T[]): void {
-    const others = [...this].filter(item => this.delete(item));
-    for (const item of [...items, ...others]) this.add(item);
+    for (const item of [...items].reverse()) {
+      item.line?.delete(item);
+      this.#link(item, undefined, this.#first);
+    }
+  }
+
+  /** @param item is in this line */
+  delete(item: T): void {
+    this.#join(item.previous, item.next);
+    item.line = item.previous = item.next = undefined;
+    this.size -= 1;
+  }
+
+  /** Yields the items that were in the line at the start, and still are at their turn. */
+  *[Symbol.iterator](): Generator<T, void, undefined> {
+    const items: T[] = [];
+    for (let item = this.#first; item; item = item.next) items.push(item);
+    for (const item of items) if (item.line === this) yield item;
+  }
+
+  #link(item: T, previous: T | undefined, next: T | undefined): void {
+    this.#join(previous, item);
+    this.#join(item, next);
+    item.line = this;
+    this.size += 1;
+  }
+
+  #join(previous: T | undefined, next: T | undefined): void {
+    if (previous) previous.next = next;
+    else this.#first = next;
+    if (next) next.previous = previous;
+    else this.#last = previous;
   }
 }

@@ -305,7 +305,6 @@ export class Outbound {
     }
     publication.line?.delete(publication);
     line?.add(publication);
-    publication.line = line;
     publication.timer?.cancel();
   }
 

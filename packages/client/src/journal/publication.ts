@@ -24,6 +24,8 @@ export class Publication {
   wasSent = false;
   /** The queue that holds the message now. */
   line: Line<Publication> | undefined;
+  previous: Publication | undefined;
+  next: Publication | undefined;
   /** Fails the message if it expires while waiting. */
   timer: Timer | undefined;
   /** The position among the client's calls; see `CallOrder`. */
