@@ -3,8 +3,10 @@ import { join } from 'node:path';
 import { freePort } from '@godwit/testkit/free-port';
 import { type RunningBroker, running, scratchFile } from './broker-process.ts';
 
-export async function startBareServer(): Promise<RunningBroker> {
+/** @param paceMs the messages of this time share one write */
+export async function startBareServer(paceMs?: number): Promise<RunningBroker> {
   const port = await freePort();
   const program = join(import.meta.dirname, 'synced-server.ts');
-  return running(process.execPath, [program, `${port}`, scratchFile('bare', [])], port);
+  const pace = paceMs === undefined ? [] : [`${paceMs}`];
+  return running(process.execPath, [program, `${port}`, scratchFile('bare', []), ...pace], port);
 }

@@ -1,15 +1,16 @@
 /**
  * The least that a Node program can do to store messages without waiting for the disk on its event
  * loop. A retained message costs one write. A QoS 1 message costs one synced write before its PUBACK.
+ * With PACE_MS, the messages of that time share one synced write, and one write to the subscriber.
  * Messages go on to the last subscriber. Without a subscriber, QoS 0 is echoed to its sender.
  * The server knows only the MQTT 3.1.1 that the benchmarks send, in whole packets below 16 KiB.
  *
- *     node bench/support/synced-server.ts PORT FILE
+ *     node bench/support/synced-server.ts PORT FILE [PACE_MS]
  */
 import { constants, fdatasyncSync, openSync, write, writeSync } from 'node:fs';
 import { createServer, type Socket } from 'node:net';
 
-const [port, path] = process.argv.slice(2);
+const [port, path, paceMs] = process.argv.slice(2);
 const fileBytes = 8 * 1024 * 1024;
 const file = openSync(path, 'w');
 // Larger writes would become larger units of the page cache, which make each small write dearer.
@@ -19,6 +20,7 @@ fdatasyncSync(file);
 const syncingFile = openSync(path, constants.O_WRONLY | constants.O_DSYNC);
 let end = 0;
 let subscriber: Socket | undefined;
+const waiting: Parameters<typeof acknowledge>[] = [];
 
 function store(fd: number, packet: Buffer, then?: () => void): void {
   if (end + packet.length > fileBytes) end = 0;
@@ -29,11 +31,28 @@ function store(fd: number, packet: Buffer, then?: () => void): void {
   end += packet.length;
 }
 
+function acknowledge(socket: Socket, packet: Buffer, bodyAt: number): void {
+  const idAt = bodyAt + 2 + packet.readUInt16BE(bodyAt);
+  socket.write(Uint8Array.of(0x40, 2, packet[idAt], packet[idAt + 1]));
+}
+
+function storeWaiting(): void {
+  const batch = waiting.splice(0);
+  const bytes = Buffer.concat(batch.map(([, packet]) => packet));
+  store(syncingFile, bytes, () => {
+    for (const one of batch) if (one[1][0] & 2) acknowledge(...one);
+    if (subscriber?.writable) subscriber.write(bytes);
+  });
+}
+
 function publish(socket: Socket, packet: Buffer, bodyAt: number): void {
+  if (paceMs !== undefined) {
+    if (waiting.push([socket, packet, bodyAt]) === 1) setTimeout(storeWaiting, Number(paceMs));
+    return;
+  }
   if (packet[0] & 2) {
-    const idAt = bodyAt + 2 + packet.readUInt16BE(bodyAt);
     store(syncingFile, packet, () => {
-      socket.write(Uint8Array.of(0x40, 2, packet[idAt], packet[idAt + 1]));
+      acknowledge(socket, packet, bodyAt);
       if (subscriber?.writable) subscriber.write(packet);
     });
     return;

@@ -1,7 +1,7 @@
 /**
  * What a stored message of a connected fleet costs. The devices send at random times, a backend with
  * a persistent session gets all messages, and the brokers take turns. Each part prints a table:
- * - `mix`: a mix of habits, beside Mosquitto and beside NATS with syncs;
+ * - `mix`: a mix of habits, beside Mosquitto, and beside a bare server and NATS with syncs;
  * - `habits`: the CPU time for each habit, beside Mosquitto;
  * - `waiting`: the rates of clients that wait for their answers, beside those of a baseline.
  *
@@ -12,10 +12,11 @@ import { parseArgs } from 'node:util';
 import { Fixture } from '@godwit/testkit/fixture';
 import { startMosquitto } from '@godwit/testkit/mosquitto';
 import { connectAsync, type MqttClient } from 'mqtt';
+import { startBareServer } from '../../support/bare-server.ts';
 import { storingSettings } from '../../support/fleet/beside-mosquitto.ts';
 import { FleetBroker } from '../../support/fleet/fleet-broker.ts';
 import { type Habit, habits } from '../../support/fleet/habits.ts';
-import { type ReadingCosts, Readings } from '../../support/fleet/readings.ts';
+import { type ReadBroker, type ReadingCosts, Readings } from '../../support/fleet/readings.ts';
 import { commandIn, installedCommand } from '../../support/installed.ts';
 import { loadCore, pinned, pinThisProcess, serverCore } from '../../support/pinning.ts';
 import { median, shortNumber, table } from '../../support/report.ts';
@@ -35,6 +36,8 @@ const parts = positionals.length > 0 ? positionals : allParts;
 if (!parts.every(part => allParts.includes(part)))
   throw new Error(`expected mix, habits, or waiting with --baseline; got ${parts.join(' ')}`);
 const rate = 2000;
+/** Godwit's pace of batches. */
+const paceMs = 4;
 const [rounds, roundMs, warmUpMs, loopMs, deviceCount] = values.quick
   ? [1, 100, 100, 50, 200]
   : [Number(values.rounds), 3000, 15_000, 500, 2000];
@@ -86,10 +89,13 @@ const { folder } = stack.use(new Fixture());
 const ours = commands.map(command => stack.use(new FleetBroker(command, [])));
 for (const broker of ours) await broker.start();
 const settings = storingSettings(folder);
-const peers = [
+const peers: ReadBroker[] = [
   stack.use(await startMosquitto({ settings, under: pinned(serverCore, []) })),
-  ...(parts.includes('mix') ? [stack.adopt(await startSyncedNats(folder), one => one.stop())] : []),
 ];
+if (parts.includes('mix')) {
+  for (const start of [() => startBareServer(paceMs), () => startSyncedNats(folder)])
+    peers.push(stack.adopt(await start(), one => one.stop()));
+}
 pinThisProcess(loadCore);
 const sides: Readings[] = [];
 for (const broker of [...ours, ...peers])
@@ -121,7 +127,10 @@ if (parts.includes('mix')) {
     titles[key],
     ...costs.map(all => shortNumber(median(all.map(one => one[key])))),
   ]);
-  saveTable([['', ...names, 'Mosquitto (t), without a sync', 'NATS'], ...rows], 'connected-fleet');
+  saveTable(
+    [['', ...names, 'Mosquitto (t), without a sync', 'Bare Node server', 'NATS'], ...rows],
+    'connected-fleet',
+  );
 }
 
 if (parts.includes('habits')) {
