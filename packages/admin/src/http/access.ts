@@ -1,5 +1,5 @@
 /** Authenticates, authorizes and rate-limits API callers, by token, login or a proxy's header. */
-import { createHash, timingSafeEqual } from 'node:crypto';
+import { hash as hashOf, timingSafeEqual } from 'node:crypto';
 import type { IncomingMessage } from 'node:http';
 import type { Clock } from '@godwit/runtime';
 import { BoundedMap } from '@godwit/runtime/internal';
@@ -159,7 +159,7 @@ export class Access {
 
   #token(authorization = ''): AdminToken | undefined {
     const given = bearer.exec(authorization)?.[1] ?? '';
-    const hash = createHash('sha256').update(given).digest();
+    const hash = hashOf('sha256', given, 'buffer');
     return this.#tokens.find(({ sha256 }) => timingSafeEqual(hash, Buffer.from(sha256, 'hex')));
   }
 

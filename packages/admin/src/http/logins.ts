@@ -1,5 +1,5 @@
 /** Login sessions. A user signs in with a password and is then identified by a cookie. */
-import { createHash } from 'node:crypto';
+import { hash } from 'node:crypto';
 import { type Clock, systemRandom } from '@godwit/runtime';
 import { Problem } from './problem.ts';
 import { RateWindow } from './rate-window.ts';
@@ -162,12 +162,12 @@ export class Logins {
   }
 
   end(login: Login): void {
-    for (const [hash, one] of this.#open) if (one === login) this.#open.delete(hash);
+    for (const [key, one] of this.#open) if (one === login) this.#open.delete(key);
     for (const ended of login.onEnd) ended();
     login.onEnd.clear();
   }
 }
 
 function hashOf(secret: string): string {
-  return createHash('sha256').update(secret).digest('base64');
+  return hash('sha256', secret, 'base64');
 }

@@ -36,6 +36,7 @@ suite('DeliveryQueue', () => {
         assert.equal(queue.shift(), model.shift());
       }
       assert.equal(queue.length, model.length);
+      for (const count of [0, 3, 1000]) assert.deepEqual(queue.first(count), model.slice(0, count));
       assert.equal(
         queue.bytes,
         model.reduce((sum, { message }) => sum + message.size, 0),

@@ -107,11 +107,9 @@ export class DeliveryQueue {
 
   /** Returns up to `count` of the oldest deliveries without removing them. */
   first(count: number): Delivery[] {
-    const { length } = this;
-    return Array.from(
-      { length: Math.min(count, length) },
-      (_, i) => this.#ring[(this.#head + i) & (this.#ring.length - 1)]!,
-    );
+    const end = this.#head + Math.min(count, this.#length);
+    const wrapped = this.#ring.slice(0, Math.max(0, end - this.#ring.length));
+    return this.#ring.slice(this.#head, end).concat(wrapped) as Delivery[];
   }
 
   /** Returns the oldest delivery without removing it. */
