@@ -79,7 +79,7 @@ function userSettings(fixture: Fixture, rules: string, users = passwordFile()): 
   ];
 }
 
-const webSockets = (): string[][] => [[], ['type = "ws"']];
+const webSockets = { isWebSocket: true, writesSingly: true, settings: () => [[], ['type = "ws"']] };
 const rewrites = Array.from({ length: 64 }, (_, at) => at).map(
   at => `{ from = "${at === 63 ? 'site' : `old-${at}`}/+/#", to = "new-${at}/{1}/{2}" }`,
 );
@@ -155,8 +155,8 @@ export const brokerRows: readonly Row[] = [
   }),
   trafficRow('10 kB', { chunks: large }),
   trafficRow('10 kB with topic aliases', { chunks: aliased }),
-  trafficRow('WebSocket', { chunks: small, isWebSocket: true, settings: webSockets }),
-  trafficRow('10 kB over WebSocket', { chunks: large, isWebSocket: true, settings: webSockets }),
+  trafficRow('WebSocket', { chunks: small, ...webSockets }),
+  trafficRow('10 kB over WebSocket', { chunks: large, ...webSockets }),
   logins,
   reload,
 ];

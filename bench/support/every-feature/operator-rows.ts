@@ -103,7 +103,7 @@ const posts: Row = {
     const { pid, port, adminPort } = await serveApi(fixture, command, []);
     const bare = await program(fixture, 'http');
     const post = (to: number): Promise<number> =>
-      call(to, '/messages', 2000, n => ({ topic: topicOf(n), payload: readingOf(n) }));
+      call(to, '/messages', 6000, n => ({ topic: topicOf(n), payload: readingOf(n) }));
     return [
       { pids: [pid], pinged: { port }, round: () => post(adminPort) },
       { pids: bare.pids, round: () => post(bare.port) },

@@ -1,6 +1,6 @@
 /** A client of MQTT 5 that sends prepared packets, and only counts and acknowledges those that it gets. */
 import { randomUUID } from 'node:crypto';
-import { connect, Socket } from 'node:net';
+import { connect } from 'node:net';
 import type { Duplex } from 'node:stream';
 import { FrameReader, PacketType } from '@godwit/protocol';
 import type { Fixture } from '@godwit/testkit/fixture';
@@ -15,6 +15,8 @@ export interface Login {
 export interface PumpOptions extends Login {
   readonly isWebSocket?: boolean;
   readonly isLasting?: boolean;
+  /** Writes each packet by itself, as a WebSocket does with its frames. */
+  readonly writesSingly?: boolean;
 }
 
 /** Packets that are written at once. */
@@ -54,11 +56,13 @@ export function chunksOf(
 
 export class Pump {
   readonly #stream: Duplex;
+  readonly #writesSingly: boolean;
   /** The packets that have come, by type. */
   readonly #counts = new Float64Array(16);
   #onChange = (): void => {};
 
-  private constructor(stream: Duplex) {
+  private constructor(stream: Duplex, writesSingly: boolean) {
+    this.#writesSingly = writesSingly;
     const reader = new FrameReader(2 ** 20);
     this.#stream = stream.on('error', () => {}).on('close', () => this.#onChange());
     stream.on('data', (chunk: Buffer) => {
@@ -87,6 +91,7 @@ export class Pump {
       isWebSocket
         ? createWebSocketStream(new WebSocket(`ws://127.0.0.1:${port}/mqtt`, 'mqtt'))
         : connect({ host: '127.0.0.1', port, noDelay: true }),
+      options.writesSingly === true,
     );
     fixture?.own(pump);
     await pump.#ask(PacketType.connack, {
@@ -118,9 +123,7 @@ export class Pump {
   ): Promise<number> {
     for (const { bytes, packets } of chunks) {
       const arriving = arrived(packets.length);
-      // Over WebSocket, each packet has a frame of its own.
-      for (const part of this.#stream instanceof Socket ? [bytes] : packets)
-        this.#stream.write(part);
+      for (const part of this.#writesSingly ? packets : [bytes]) this.#stream.write(part);
       await arriving;
     }
     return chunks.length * chunks[0].packets.length;
