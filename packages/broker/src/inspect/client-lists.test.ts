@@ -59,6 +59,9 @@ test('a client that is away is listed once, from its session or its presence rec
       [{}, ['lasting', 'Brief'], 2],
       [{ descending: true, limit: 1 }, ['Brief'], 2],
       [{ find: 'bRI' }, ['Brief'], 1],
+      [{ clientId: 'Brief' }, ['Brief'], 1],
+      [{ clientId: 'lasting' }, ['lasting'], 1],
+      [{ clientId: 'rief' }, [], 0],
       [{ isWanted: (one: { hasSession: boolean }) => one.hasSession }, ['lasting'], 1],
     ] as const) {
       const { items, total } = await broker.inspector.offline({ limit: 9, ...query });

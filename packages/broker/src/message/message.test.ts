@@ -3,6 +3,7 @@ import { suite, test } from 'node:test';
 import { encodePacket, FrameReader, type PublishProperties } from '@godwit/protocol';
 import { PublishView } from '@godwit/protocol/internal';
 import { publishOf } from '../testing/test-broker.ts';
+import { layoutOf } from './frame-cache.ts';
 import { Message } from './message.ts';
 
 /** The view of a PUBLISH in 5.0 that lies somewhere in a larger buffer. */
@@ -36,6 +37,15 @@ function partsOf(message: Message): string[] {
     bytes.subarray(message.propertiesStart, message.propertiesEnd),
     bytes.subarray(message.payloadStart, message.payloadEnd),
   ].map(part => Buffer.from(part).toString('latin1'));
+}
+
+/** The versions, QoS levels, topic lengths and payload sizes that change a packet's layout. */
+function* cartesian() {
+  for (const version of [4, 5] as const)
+    for (const qos of [0, 1] as const)
+      for (const topicLength of [1, 300])
+        for (const size of [0, 150, 20_000, 40_000])
+          yield [version, qos, topicLength, size] as const;
 }
 
 suite('Message', () => {
@@ -100,6 +110,30 @@ suite('Message', () => {
       const kept = message.kept();
       assert.deepEqual(partsOf(kept), partsOf(message));
       assert.equal(kept.remainingSeconds(1_000), 0x01020303);
+    }
+  });
+
+  test('with another topic, it is the packet that an encoder would make', () => {
+    const space = new Uint8Array(32_768).fill(0xee);
+    for (const [version, qos, topicLength, size] of cartesian()) {
+      const topic = 't'.repeat(topicLength);
+      const properties = { contentType: 'c'.repeat(size % 200) };
+      const sent = publishOf(topic, 'x'.repeat(size), { qos, retain: true, properties });
+      const aliased = { ...sent, topic: 'old', properties: { ...properties, topicAlias: 1 } };
+      const reader = new FrameReader(1_000_000);
+      reader.push(encodePacket(aliased, version)!);
+      assert(reader.next());
+      const view = new PublishView();
+      view.read(reader.bytes, reader.header, reader.bodyStart, reader.end, version);
+      const message = new Message('live');
+      const route = { topic, topicBytes: Buffer.from(topic) };
+      message.setWithTopic(view, route, 'p', space, version === 5);
+      const [frames, layout] = [message.frames!, layoutOf(version === 5, qos > 0)];
+      assert.equal(frames.bytes[layout], size < space.length ? space : null);
+      frames.require(layout, message);
+      const frame = frames.bytes[layout]!.slice(frames.start[layout], frames.end[layout]);
+      if (qos > 0) frame.set([0, 1], frames.packetIdAt[layout] - frames.start[layout]);
+      assert.deepEqual([...frame].slice(1), [...encodePacket(sent, version)!].slice(1));
     }
   });
 

@@ -3,6 +3,7 @@ import { PassThrough, Writable } from 'node:stream';
 import * as consumers from 'node:stream/consumers';
 import { suite, test } from 'node:test';
 import type { Message } from '@godwit/client';
+import { systemClock } from '@godwit/runtime';
 import { Printer, type PrinterOptions } from './sub-printer.ts';
 
 const message = (topic: string, retain = false): Message => ({ topic, retain, qos: 1 }) as Message;
@@ -32,6 +33,24 @@ suite('Printer', () => {
   test('ends at the first message that is not retained', async () => {
     const { text, ends } = await run({ retainedOnly: true }, [message('a', true), message('b')]);
     deepEqual([text, ends], ['a ', [false, true]]);
+  });
+
+  test('joins the messages with QoS 0 of one turn, and writes any other before it is acknowledged', async () => {
+    const writes: string[] = [];
+    const output = new Writable({
+      write: (chunk, _encoding, done) => done(void writes.push(`${chunk}`)),
+    });
+    const printer = new Printer(output, { print: ({ topic }) => Buffer.from(topic) }, () => {});
+    const take = (topic: string, qos: 0 | 1) => printer.take({ topic, qos } as Message);
+    for (const text of ['abc', 'de']) {
+      for (const topic of text) await take(topic, 0);
+      await new Promise<void>(go => systemClock.defer(go));
+    }
+    await take('x'.repeat(70_000), 0);
+    deepEqual(writes.splice(0), ['abc', 'de', 'x'.repeat(70_000)]);
+    await take('f', 0);
+    await take('g', 1);
+    deepEqual(writes, ['fg']);
   });
 
   test('waits for an output that is slow, and says when it is gone', async () => {

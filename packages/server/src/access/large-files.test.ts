@@ -1,0 +1,56 @@
+import { deepEqual, ok } from 'node:assert/strict';
+import { test } from 'node:test';
+import { mosquittoHash } from '@godwit/auth/internal';
+import { systemClock } from '@godwit/runtime';
+import { Fixture } from '@godwit/testkit/fixture';
+import { checkConfig } from '../config/check.ts';
+import { Layers } from '../config/layers.ts';
+import { watchFiles } from './file-changes.ts';
+import { Security } from './security.ts';
+
+const lineCount = 5000;
+
+/** Counts the turns of the event loop during `work`. */
+async function turnsDuring(work: Promise<unknown>): Promise<number> {
+  const ended = work.then(() => true);
+  const turn = () => new Promise(go => systemClock.defer(() => go(false)));
+  let turns = 0;
+  while (!(await Promise.race([ended, turn()]))) turns += 1;
+  return turns;
+}
+
+test('a check, a new configuration and a reload parse large files in turns', async t => {
+  const fixture = new Fixture(t);
+  const hash = await mosquittoHash('secret');
+  const write = (first: number): string[] => {
+    const names = Array.from({ length: lineCount }, (_, at) => `dev-${first + at}`);
+    const rules = names.map(name => `topic ${name}\n`).join('');
+    const users = names.map(name => `${name}:${hash}\n`).join('');
+    return [
+      fixture.write('users', users),
+      fixture.write('acl', rules),
+      fixture.write('own', rules),
+    ];
+  };
+  const [file, mosquittoFile, mosquittoAclFile] = write(0);
+  const layers = new Layers();
+  layers.set(['authenticators'], [{ type: 'password', file }], 'test');
+  layers.set(['acl'], { mosquittoFile }, 'test');
+  layers.set(['listeners'], [{ name: 'own', mosquittoAclFile }], 'test');
+  const config = await checkConfig(layers);
+  const security = await Security.open(config);
+  const changesOf = watchFiles(security);
+  const ways = [() => checkConfig(layers), () => security.use(config), () => security.reload()];
+  for (const [at, way] of ways.entries()) {
+    write(at + 1);
+    const turns = await turnsDuring(way());
+    // Each of the three files takes five turns.
+    ok(turns > 12, `way ${at} gave ${turns} turns`);
+  }
+  const changes = changesOf();
+  ok((await turnsDuring(changes)) > 32);
+  deepEqual(
+    (await changes).map(({ kind, after }) => `${kind} ${after === null ? 'gone' : 'new'}`),
+    ['users gone', 'users new', 'rules gone', 'rules new'].flatMap(one => [one, one, one]),
+  );
+});
