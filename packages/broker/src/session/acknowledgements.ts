@@ -2,7 +2,6 @@
 import { type AcknowledgementPacket, PacketType, ReasonCode } from '@godwit/protocol';
 import { OutboundState } from '@godwit/protocol/internal';
 import type { Delivery, StoredDelivery } from './delivery.ts';
-import { followPace } from './paced-window.ts';
 import type { Session } from './session.ts';
 
 /** Ends the delivery of a QoS 1 message. */
@@ -71,6 +70,6 @@ export function onPubcomp(session: Session, packetId: number): void {
 }
 
 function finished(session: Session, packetId: number): void {
-  followPace(session);
+  session.pace?.acknowledged();
   session.worker?.acknowledged(packetId);
 }

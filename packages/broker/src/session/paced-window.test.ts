@@ -6,7 +6,6 @@ import type { BrokerOptions } from '../options/broker-options.ts';
 import { durableWorld } from '../testing/durable-world.ts';
 import { asked, fedAt } from '../testing/feed-clients.ts';
 import { arrivedAt, subscribe, testBroker, textOf } from '../testing/test-broker.ts';
-import { Pace } from './paced-window.ts';
 
 const { pingreq, pingresp, puback, pubcomp, publish, pubrec, pubrel } = PacketType;
 
@@ -15,6 +14,11 @@ function answer(client: RawClient, packet: Packet): void {
   if (packet.type !== publish && packet.type !== pubrel) return;
   const type = packet.type !== publish ? pubcomp : packet.qos === 1 ? puback : pubrec;
   client.send({ type, packetId: packet.packetId, reasonCode: 0 });
+}
+
+async function answerAll(client: RawClient): Promise<void> {
+  for (let all = await arrivedAt(client); all.length > 0; all = await arrivedAt(client))
+    for (const packet of all) answer(client, packet);
 }
 
 async function burst(count: number, connect: Partial<ConnectPacket>, options: BrokerOptions = {}) {
@@ -114,18 +118,37 @@ test('a worker holds as many jobs as its queue allows, also when it returns', as
   await asked(worker, '$queue/jobs');
   for (let n = 0; n < 60; n += 1) world.broker.publish('jobs/a', `${n}`, { qos: 1 });
   await world.clock.advance(1000);
-  assert.equal((await fedAt(worker)).length, 50);
+  const jobs = await fedAt(worker);
+  answer(worker, jobs[0].packet);
+  await world.clock.advance(1000);
+  assert.deepEqual([jobs.length, (await fedAt(worker)).length], [50, 1]);
   const again = await world.connected(connect);
   await world.clock.advance(100);
   assert.equal((await fedAt(again)).length, 50);
 });
 
-test('a pace counts the present period and the one before it', () => {
-  const pace = new Pace(1024, 120);
-  const after = (tick: number, count: number): number =>
-    Array.from({ length: count }, () => pace.acknowledged(tick)).at(-1)!;
-  assert.deepEqual(
-    [after(1, 100), after(10, 10), after(11, 30), after(29, 1), after(40, 25), after(42, 2000)],
-    [100, 110, 140, 41, 25, 1024],
-  );
+for (const [idleSeconds, expected] of [
+  [5, 300],
+  [10, 300],
+  [16, 20],
+]) {
+  test(`${idleSeconds} s after it has acknowledged 300 messages, a client gets ${expected} at once`, async () => {
+    const { client, add, clock } = await burst(300, {});
+    add();
+    await answerAll(client);
+    await clock.advance(1000 * idleSeconds);
+    add();
+    add();
+    assert.equal((await arrivedAt(client)).length, expected);
+  });
+}
+
+test("an earlier connection's pace does not shrink the window of the next", async () => {
+  const { client, add, clock, connected } = await burst(300, lasting);
+  add();
+  await answerAll(client);
+  const again = await connected({ clientId: 'reader', keepAlive: 0, cleanStart: false });
+  await clock.advance(30_000);
+  add();
+  assert.equal((await arrivedAt(again)).length, 300);
 });

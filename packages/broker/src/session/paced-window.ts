@@ -5,6 +5,7 @@
  * unanswered. So unless somebody has chosen a window, it holds only as many messages as the client
  * has acknowledged within a quarter of its Keep Alive. The others wait in the queue.
  */
+import { Deadline } from '../time/timer-wheel.ts';
 import type { SessionFeeds } from './session-feeds.ts';
 import type { QueueOwner } from './session-queue.ts';
 import { storedInflightMax } from './session-store.ts';
@@ -25,31 +26,67 @@ interface WindowOwner extends QueueOwner {
   readonly feeds: SessionFeeds | null;
 }
 
-/** Counts a client's acknowledgements in the present and the previous period. */
-export class Pace {
+/**
+ * Counts a client's acknowledgements in the present and the previous period, and gives its window that
+ * size. It has a deadline only while the window is above its least size.
+ */
+export class Pace extends Deadline {
+  readonly #session: WindowOwner;
   /** The window never grows beyond this. */
-  readonly ceiling: number;
+  readonly #ceiling: number;
   readonly #periodTicks: number;
   #periodEndTick = 0;
   #inThisPeriod = 0;
   #inLastPeriod = 0;
 
-  constructor(ceiling: number, silenceTicks: number) {
-    this.ceiling = ceiling;
+  constructor(session: WindowOwner, ceiling: number, silenceTicks: number) {
+    super();
+    this.#session = session;
+    this.#ceiling = ceiling;
     this.#periodTicks = Math.max(1, Math.floor(silenceTicks / periodsPerSilence));
   }
 
-  /** Counts an acknowledgement. @returns the new window */
-  acknowledged(tick: number): number {
+  /** Call this when the client has finished a message. */
+  acknowledged(): void {
+    this.#follow(1);
+  }
+
+  /** An idle client's window shrinks too, because its next messages may take longer than its last. */
+  onDeadline(): void {
+    this.#follow(0);
+  }
+
+  /** Opens the whole window for the rest of the connection. */
+  lift(): void {
+    this.#resize(this.#ceiling);
+    this.end();
+  }
+
+  end(): void {
+    this.#session.context.wheel.clear(this);
+    this.#session.pace = null;
+  }
+
+  #follow(added: number): void {
+    const { wheel } = this.#session.context;
+    const tick = wheel.awakeTick;
     if (tick >= this.#periodEndTick) {
       const isNext = tick < this.#periodEndTick + this.#periodTicks;
       this.#inLastPeriod = isNext ? this.#inThisPeriod : 0;
       this.#inThisPeriod = 0;
-      this.#periodEndTick = (isNext ? this.#periodEndTick : tick) + this.#periodTicks;
+      this.#periodEndTick = tick + this.#periodTicks;
     }
-    this.#inThisPeriod += 1;
-    const acknowledged = this.#inLastPeriod + this.#inThisPeriod;
-    return Math.min(this.ceiling, Math.max(pacedInflightMin, acknowledged));
+    this.#inThisPeriod += added;
+    const count = this.#inLastPeriod + this.#inThisPeriod;
+    this.#resize(Math.min(this.#ceiling, Math.max(pacedInflightMin, count)));
+    if (count > pacedInflightMin && this.dueTick === 0)
+      wheel.setTicks(this, this.#periodEndTick - tick);
+  }
+
+  #resize(inflightMax: number): void {
+    const session = this.#session;
+    session.outbound.widen(inflightMax - session.inflightMax);
+    session.inflightMax = inflightMax;
   }
 }
 
@@ -74,23 +111,7 @@ export function openWindow(
   // A shorter queue would lose a burst that the whole window takes.
   const isQueueShort = (own?.queueMessagesMax ?? limits.queueMessagesMax) < ceiling;
   const isPaced = silenceTicks > 0 && !isChosen && !isQueueShort;
-  session.pace = isPaced ? new Pace(ceiling, silenceTicks) : null;
+  session.pace?.end();
+  session.pace = isPaced ? new Pace(session, ceiling, silenceTicks) : null;
   session.inflightMax = isPaced ? pacedInflightMin : ceiling;
-}
-
-/** Call this when the client has finished a message. */
-export function followPace(session: WindowOwner): void {
-  const { pace, context } = session;
-  if (pace !== null) resize(session, pace.acknowledged(context.wheel.awakeTick));
-}
-
-/** Opens the whole window for the rest of the connection. */
-export function endPace(session: WindowOwner): void {
-  if (session.pace !== null) resize(session, session.pace.ceiling);
-  session.pace = null;
-}
-
-function resize(session: WindowOwner, inflightMax: number): void {
-  session.outbound.widen(inflightMax - session.inflightMax);
-  session.inflightMax = inflightMax;
 }

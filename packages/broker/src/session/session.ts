@@ -552,7 +552,7 @@ export class Session extends Deadline implements SharedReceiver, QueueOwner {
 
   /** Frees the empty windows and the held QoS 0 messages of a session that has gone offline. */
   shrink(): void {
-    this.pace = null;
+    this.pace?.end();
     this.#qos0Order?.retained.clear();
     // The window of a session in memory also knows the next packet identifier.
     if (this.isDurable && this.inflightMessages === 0) this.#outbound = null;
@@ -582,6 +582,7 @@ export class Session extends Deadline implements SharedReceiver, QueueOwner {
    * @returns the shared messages in memory that another member may still get
    */
   clear(): Delivery[] {
+    this.pace?.end();
     this.worker?.reset();
     const shared = this.queue instanceof MemoryQueue ? this.queue.clear() : [];
     this.#retained?.clear();

@@ -10,7 +10,6 @@ import {
 import type { Message } from '../message/message.ts';
 import type { Subscription } from '../routing/subscription.ts';
 import { OfferOutcome } from '../session/outcome.ts';
-import { endPace } from '../session/paced-window.ts';
 import type { Session } from '../session/session.ts';
 import { type Feed, neverAnswered } from '../session/session-feeds.ts';
 import type { JobAttempt, Join, Offer, Result } from './store-port.ts';
@@ -105,7 +104,7 @@ export class QueueFeed implements Feed, LinkedWorker {
 
   begin(): void {
     this.#waitsForSuback = false;
-    endPace(this.#subscription.receiver);
+    this.#subscription.receiver.pace?.lift();
     this.#subscription.receiver.pump();
   }
 
