@@ -98,33 +98,44 @@ const logins: Row = {
   },
 };
 
-const reload: Row = {
-  name: 'reload of 20,000 users with rules',
-  peer: 'Mosquitto',
-  warmUpRounds: 1,
-  async start(fixture, command) {
-    const users = passwordFile();
-    const hash = readFileSync(users, 'utf8').slice(user.name.length);
-    const rulesOf = (name: string): string =>
-      `user ${name}\ntopic write site/${name}/#\ntopic read cmd/${name}\n`;
-    const names = Array.from({ length: 20_000 }, (_, at) => `dev-${at}`);
-    appendFileSync(users, names.map(name => name + hash).join(''));
-    const [own, , peer] = userSettings(fixture, names.map(rulesOf).join(''), users);
-    const sideOf = ({ pid, port }: Server): Side => ({
-      pids: [pid],
-      pinged: { port, ...login },
-      async round() {
-        const username = `dev-${names.push('')}`;
-        appendFileSync(users, username + hash);
-        appendFileSync(fixture.path('acl'), rulesOf(username));
-        process.kill(pid, 'SIGHUP');
-        // A refused login would count towards a lock-out, so the round ends when the broker is calm.
-        return 1;
-      },
-    });
-    return [sideOf(await serveApi(fixture, command, own)), sideOf(await mosquitto(fixture, peer))];
-  },
-};
+const aclOf = (name: string): string =>
+  `user ${name}\ntopic write site/${name}/#\ntopic read cmd/${name}\n`;
+const tomlOf = (name: string): string =>
+  `[[rules]]\nuser = "${name}"\nallow = ["publish", "subscribe"]\ntopics = ["site/${name}/#"]\n`;
+
+function reloadRow(isToml: boolean): Row {
+  return {
+    name: `reload of 20,000 users with ${isToml ? 'rules in TOML' : "Mosquitto's rules"}`,
+    peer: 'Mosquitto',
+    warmUpRounds: 1,
+    async start(fixture, command) {
+      const users = passwordFile();
+      const hash = readFileSync(users, 'utf8').slice(user.name.length);
+      const names = Array.from({ length: 20_000 }, (_, at) => `dev-${at}`);
+      appendFileSync(users, names.map(name => name + hash).join(''));
+      const [own, , peer] = userSettings(fixture, names.map(aclOf).join(''), users);
+      const toml = fixture.write('rules.toml', names.map(tomlOf).join(''));
+      if (isToml) own[1] = `acl.file = "${toml}"`;
+      const sideOf = ({ pid, port }: Server): Side => ({
+        pids: [pid],
+        pinged: { port, ...login },
+        async round() {
+          const username = `dev-${names.push('')}`;
+          appendFileSync(users, username + hash);
+          appendFileSync(fixture.path('acl'), aclOf(username));
+          appendFileSync(toml, tomlOf(username));
+          process.kill(pid, 'SIGHUP');
+          // A refused login would count towards a lock-out, so the round ends when the broker is calm.
+          return 1;
+        },
+      });
+      return [
+        sideOf(await serveApi(fixture, command, own)),
+        sideOf(await mosquitto(fixture, peer)),
+      ];
+    },
+  };
+}
 
 export const brokerRows: readonly Row[] = [
   trafficRow('20,000 topics, QoS 0', { chunks: small }),
@@ -158,5 +169,6 @@ export const brokerRows: readonly Row[] = [
   trafficRow('WebSocket', { chunks: small, ...webSockets }),
   trafficRow('10 kB over WebSocket', { chunks: large, ...webSockets }),
   logins,
-  reload,
+  reloadRow(false),
+  reloadRow(true),
 ];

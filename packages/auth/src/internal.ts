@@ -16,6 +16,7 @@ export { audienceFault } from './jwt/audience-fault.ts';
 export { publicKey, secretKey } from './jwt/file-key.ts';
 export { clearTextFault } from './ldap/clear-text-fault.ts';
 export { nameAttribute } from './ldap/name-attribute.ts';
+export { SharedParser } from './parse-once.ts';
 export { algorithmFault } from './password/hex-hash.ts';
 export { mosquittoHash } from './password/mosquitto-hash.ts';
 export { scramHash } from './password/scram-hash.ts';

@@ -1,4 +1,4 @@
-import { deepEqual, equal, notEqual, throws } from 'node:assert/strict';
+import { deepEqual, equal, match, notEqual, throws } from 'node:assert/strict';
 import { test } from 'node:test';
 import { parseMosquittoAcl } from './acl/mosquitto-acl.ts';
 import { saltedHash } from './password/mosquitto-hash.ts';
@@ -25,4 +25,16 @@ for (const [kind, parse, text, more] of [
 test('a line that one reader skips still fails for a strict one', () => {
   equal(parseUsers('a', `${user}broken\n`, () => {}).size, 1);
   throws(() => parseUsers('a', `${user}broken\n`), /a:2/);
+});
+
+test('a broken file is parsed once too', () => {
+  const errors = [1, 2].map(() => {
+    try {
+      return parseMosquittoAcl('a', 'broken\n');
+    } catch (error) {
+      return error;
+    }
+  });
+  match(`${errors[0]}`, /a:1/);
+  equal(errors[1], errors[0]);
 });

@@ -3,12 +3,12 @@
  * share one parse, which can be made ahead and in turns, so that a large file holds up no client.
  */
 import { atOnce, BoundedMap, type Steps } from '@godwit/runtime/internal';
-import type { LineFault } from './file-fault-error.ts';
+import { FileFaultError, type LineFault } from './file-fault-error.ts';
 
 type OnDoubt = (doubt: LineFault) => void;
 
-/** Yields after each line. Without `onDoubt`, it must throw for a doubtful line. */
-type Parser<T> = (file: string, text: string, onDoubt?: OnDoubt) => Steps<T>;
+/** Yields after each line. */
+type Parser<T> = (file: string, text: string, onDoubt: OnDoubt) => Steps<T>;
 
 interface Origin {
   readonly text: string;
@@ -17,35 +17,42 @@ interface Origin {
 
 const filesMax = 64;
 
-/** Reuses the last result for the same file and text, unless that has been collected. */
+/** Reuses the last result or error for the same file and text, unless that has been collected. */
 export class SharedParser<T extends object> {
   readonly #parse: Parser<T>;
-  readonly #origins = new WeakMap<T, Origin>();
-  readonly #last = new BoundedMap<string, WeakRef<T>>(filesMax);
+  readonly #origins = new WeakMap<T | Error, Origin>();
+  readonly #last = new BoundedMap<string, WeakRef<T | Error>>(filesMax);
 
   constructor(parse: Parser<T>) {
     this.#parse = parse;
   }
 
+  /** @throws what the parser throws; without `onDoubt`, also FileFaultError for doubtful lines */
   parse(file: string, text: string, onDoubt?: OnDoubt): T {
     return atOnce(this.steps(file, text, onDoubt));
   }
 
   *steps(file: string, text: string, onDoubt?: OnDoubt): Steps<T> {
-    const known = this.#last.get(file)?.deref();
-    const origin = known && this.#origins.get(known);
-    if (origin?.text === text && (onDoubt || origin.doubts.length === 0)) {
-      for (const doubt of origin.doubts) onDoubt?.(doubt);
-      return known!;
-    }
+    let outcome = this.#last.get(file)?.deref();
+    if (outcome === undefined || this.#origins.get(outcome)!.text !== text)
+      outcome = yield* this.#parseAnew(file, text);
+    const { doubts } = this.#origins.get(outcome)!;
+    for (const doubt of doubts) onDoubt?.(doubt);
+    if (outcome instanceof Error) throw outcome;
+    if (onDoubt === undefined && doubts.length > 0) throw new FileFaultError(file, doubts);
+    return outcome;
+  }
+
+  *#parseAnew(file: string, text: string): Steps<T | Error> {
     const doubts: LineFault[] = [];
-    const note = (doubt: LineFault): void => {
-      doubts.push(doubt);
-      onDoubt?.(doubt);
-    };
-    const result = yield* this.#parse(file, text, onDoubt && note);
-    this.#origins.set(result, { text, doubts });
-    this.#last.set(file, new WeakRef(result));
-    return result;
+    let outcome: T | Error;
+    try {
+      outcome = yield* this.#parse(file, text, doubt => doubts.push(doubt));
+    } catch (error) {
+      outcome = error as Error;
+    }
+    this.#origins.set(outcome, { text, doubts });
+    this.#last.set(file, new WeakRef(outcome));
+    return outcome;
   }
 }

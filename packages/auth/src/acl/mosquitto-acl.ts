@@ -30,7 +30,7 @@ export function parseMosquittoAcl(
   return mosquittoAclParser.parse(file, text, onDoubt);
 }
 
-function* aclIn(file: string, text: string, onDoubt?: (doubt: LineFault) => void): Steps<Acl> {
+function* aclIn(file: string, text: string, onDoubt: (doubt: LineFault) => void): Steps<Acl> {
   const topics: AclRule[] = [];
   const patterns: AclRule[] = [];
   const faults: LineFault[] = [];
@@ -45,7 +45,7 @@ function* aclIn(file: string, text: string, onDoubt?: (doubt: LineFault) => void
       // A number such as the one in `user pump #2` is meant as part of the name.
       if (/\s#(\s|(?!\S*\d))/.test(rest)) {
         const message = `has no comment: its rules are for the user ${JSON.stringify(rest)}`;
-        onDoubt?.({ line, message });
+        onDoubt({ line, message });
       }
     } else if (/\s#\s/.test(rest)) {
       faults.push({
@@ -60,8 +60,7 @@ function* aclIn(file: string, text: string, onDoubt?: (doubt: LineFault) => void
       } else if (keyword === 'pattern') patterns.push(rule);
       else {
         const hasVariable = placeholders(rule.topics[0], '') !== rule.topics[0];
-        if (hasVariable)
-          onDoubt?.({ line, message: 'has a variable, which only pattern fills in' });
+        if (hasVariable) onDoubt({ line, message: 'has a variable, which only pattern fills in' });
         // Lines before the first `user` line apply to anonymous clients.
         const subject = user === null ? { anonymous: true } : { user: [user] };
         topics.push(Object.assign(rule, subject, hasVariable && { isLiteral: true }));

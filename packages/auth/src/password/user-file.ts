@@ -59,10 +59,9 @@ export function parseUsers(
 function* usersIn(
   file: string,
   text: string,
-  onSkipped?: (fault: LineFault) => void,
+  onSkipped: (fault: LineFault) => void,
 ): Steps<ReadonlyMap<string, User>> {
   const users = new Map<string, User>();
-  const faults: LineFault[] = [];
   for (const [index, line] of linesOf(text).entries()) {
     yield;
     if (line.trim() === '' || line.trim().startsWith('#')) continue;
@@ -79,14 +78,12 @@ function* usersIn(
           : users.size === usersMax
             ? `more than ${usersMax} users`
             : '';
-    if (message === '' || (onSkipped && user !== null && users.has(name))) users.set(name, user!);
+    if (message === '' || (user !== null && users.has(name))) users.set(name, user!);
     if (message === '') continue;
     const fault = { line: index + 1, message };
-    if (onSkipped && users.size < usersMax) onSkipped(fault);
-    else faults.push(fault);
-    if (users.size === usersMax) break;
+    if (users.size === usersMax) throw new FileFaultError(file, [fault]);
+    onSkipped(fault);
   }
-  if (faults.length > 0) throw new FileFaultError(file, faults);
   return users;
 }
 

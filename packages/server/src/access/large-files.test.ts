@@ -4,6 +4,8 @@ import { mosquittoHash } from '@godwit/auth/internal';
 import { systemClock } from '@godwit/runtime';
 import { Fixture } from '@godwit/testkit/fixture';
 import { checkConfig } from '../config/check.ts';
+import { defaultConfig } from '../config/config.ts';
+import { readAcl, withParsedFiles } from '../config/files/security-files.ts';
 import { Layers } from '../config/layers.ts';
 import { watchFiles } from './file-changes.ts';
 import { Security } from './security.ts';
@@ -53,4 +55,18 @@ test('a check, a new configuration and a reload parse large files in turns', asy
     (await changes).map(({ kind, after }) => `${kind} ${after === null ? 'gone' : 'new'}`),
     ['users gone', 'users new', 'rules gone', 'rules new'].flatMap(one => [one, one, one]),
   );
+});
+
+test('a file of rules in TOML is scanned and checked in turns, and only once', async t => {
+  const rule = (at: number): string => `[[rules]]\nallow = "publish"\ntopics = "dev-${at}"\n`;
+  const file = new Fixture(t).write(
+    'rules.toml',
+    Array.from({ length: 2000 }, (_, at) => rule(at)).join(''),
+  );
+  const acl = { ...defaultConfig.acl, file };
+  const reading = withParsedFiles({ authenticators: [], acl }, () => [readAcl(acl), readAcl(acl)]);
+  // Each rule has three lines and three places, and is checked.
+  ok((await turnsDuring(reading)) > 12);
+  const [first, second] = await reading;
+  deepEqual([first!.rules[1999].place, second === first], [`${file}:5998`, true]);
 });

@@ -2,6 +2,7 @@
  * Merges configuration sources in layers and records each value's origin. Validation is in
  * `checkConfig`.
  */
+import { atOnce, type Steps } from '@godwit/runtime/internal';
 import { parse, TomlError } from 'smol-toml';
 import { ConfigError, type ConfigIssue, type Fault } from './config-error.ts';
 import type { Path } from './schema-node.ts';
@@ -41,6 +42,11 @@ export class Layers {
    * @throws ConfigError if it is not valid TOML
    */
   addFile(name: string, text: string): void {
+    atOnce(this.addingFile(name, text));
+  }
+
+  /** {@link addFile} in steps. Only the library's parse is one piece. */
+  *addingFile(name: string, text: string): Steps<void> {
     try {
       Object.assign(this.value, parse(text));
     } catch (error) {
@@ -51,8 +57,10 @@ export class Layers {
       ]);
     }
     this.#file = { name, text };
-    for (const [key, line] of tomlLines(text))
+    for (const [key, line] of yield* tomlLines(text)) {
       this.#origins.set(key, { place: `${name}:${line}`, line });
+      yield;
+    }
   }
 
   /** Notes that the file was converted, and makes it as a whole the origin of all values so far. */

@@ -12,6 +12,7 @@ import {
   FileFaultError,
   mosquittoAclParser,
   publicKey,
+  SharedParser,
   secretKey,
   userParser,
 } from '@godwit/auth/internal';
@@ -26,16 +27,21 @@ import { clientIdRuleIssue } from './client-id-rule.ts';
 
 const rulesMax = 100_000;
 const membersMax = 1_000_000;
+const aclParser = new SharedParser(aclOf);
 
-/** Parses the files of users and Mosquitto's rules in turns, so that `work` can read them without a stall. */
+/** Parses the files of users and rules in turns, so that `work` can read them without a stall. */
 export async function withParsedFiles<T>(
   { authenticators, acl, listeners = [] }: Access,
   work: () => T | Promise<T>,
 ): Promise<T> {
-  const ruleFiles = [acl.mosquittoFile, ...listeners.map(one => one.mosquittoAclFile)];
+  const rules = [
+    acl,
+    ...listeners.map(one => ({ file: one.aclFile, mosquittoFile: one.mosquittoAclFile })),
+  ];
   const files = [
     ...authenticators.map(({ file }) => [file, userParser] as const),
-    ...ruleFiles.map(file => [file, mosquittoAclParser] as const),
+    ...rules.map(({ file }) => [file, aclParser] as const),
+    ...rules.map(({ mosquittoFile }) => [mosquittoFile, mosquittoAclParser] as const),
   ];
   // The parsers hold their results only weakly.
   const held: object[] = [];
@@ -44,8 +50,9 @@ export async function withParsedFiles<T>(
     try {
       const steps: Steps<object> = parser.steps(file, textOf(file), () => {});
       held.push(await inTurns(systemClock, steps));
-    } catch {
-      // `work` reports an unusable file.
+    } catch (error) {
+      // `work` gets the same error, and reports it.
+      held.push(error as Error);
     }
   }
   try {
@@ -80,7 +87,7 @@ export function readAcl({ file, mosquittoFile, store }: AclConfig): Acl | null {
   if (mosquittoFile !== undefined) {
     return explained(() => parseMosquittoAcl(mosquittoFile, textOf(mosquittoFile)));
   }
-  if (file !== undefined) return aclOf(file, textOf(file));
+  if (file !== undefined) return aclParser.parse(file, textOf(file));
   return store ? new Acl({ stages: [[]], source: store === 'users' ? 'store' : undefined }) : null;
 }
 
@@ -144,9 +151,9 @@ function explained<T>(read: () => T): T {
   }
 }
 
-function aclOf(file: string, text: string): Acl {
+function* aclOf(file: string, text: string): Steps<Acl> {
   const layers = new Layers();
-  layers.addFile(file, text);
+  yield* layers.addingFile(file, text);
   const issues: ConfigIssue[] = [];
   const { rules = [], groups = {}, ...others } = layers.value;
   for (const key of Object.keys(others)) {
@@ -157,7 +164,11 @@ function aclOf(file: string, text: string): Acl {
     const place = layers.placeOf(['rules']);
     throw new ConfigError([{ place, message: `rules: expected at most ${rulesMax} [[rules]]` }]);
   }
-  const stage = rules.flatMap((rule, at) => ruleOf(rule, ['rules', `${at}`], layers, issues));
+  const stage: AclRule[] = [];
+  for (const [at, rule] of rules.entries()) {
+    stage.push(...ruleOf(rule, ['rules', `${at}`], layers, issues));
+    yield;
+  }
   const members = groupsOf(groups, layers, issues);
   if (issues.length > 0) throw new ConfigError(issues);
   return new Acl({ stages: [stage], groups: members });
