@@ -52,6 +52,11 @@ suite('godwit pub and sub', () => {
     equal((await receiving.outcome).stdout, lines);
   });
 
+  test('a line that the server refuses makes the command fail', async () => {
+    const { code } = await pub('-V', '5', '-t', '$SYS/mine', '-q', '1', '-l').input('a\n').outcome;
+    equal(code, 135);
+  });
+
   test('a session goes on with -c, and its messages are not lost', async () => {
     const session = ['-i', 'reader', '-c', '-x', '600', '-q', '1', '-t', 'session'];
     equal((await sub(...session, '-E').outcome).code, 0);

@@ -10,9 +10,13 @@ export class JoinedOutput {
   #parts: Uint8Array[] = [];
   #length = 0;
   #isScheduled = false;
+  /** The output has failed, as when the reader of a pipe has left. It takes nothing more. */
+  isGone = false;
 
   constructor(output: Writable) {
-    this.#output = output;
+    this.#output = output.on('error', () => {
+      this.isGone = true;
+    });
   }
 
   /**
@@ -35,11 +39,11 @@ export class JoinedOutput {
   flush(): Promise<unknown> | undefined {
     this.#writeParts();
     const output = this.#output;
-    return output.writableNeedDrain ? once(output, 'drain').catch(() => {}) : undefined;
+    if (output.writableNeedDrain && !this.isGone) return once(output, 'drain').catch(() => {});
   }
 
   #writeParts(): void {
-    if (this.#parts.length > 0) this.#output.write(Buffer.concat(this.#parts));
+    if (this.#parts.length > 0 && !this.isGone) this.#output.write(Buffer.concat(this.#parts));
     [this.#parts, this.#length] = [[], 0];
   }
 }

@@ -104,6 +104,28 @@ test("a centre's value that follows the site's within a second stays, although i
   deepEqual([site.valueOf('a'), centre.valueOf('a')], ['done', 'done']);
 });
 
+test('a site offers its own write again only before it has compared, and not for an echo', async () => {
+  await using pair = await SitePair.start({ query: 'exactlyOnce=true', flows: twoWays });
+  const { site, centre } = pair;
+  const queuedBy = async (act: () => Promise<unknown>): Promise<number> => {
+    const before = site.broker.reader('up').stats.lastNumber;
+    await act();
+    await pair.settle();
+    return site.broker.reader('up').stats.lastNumber - before;
+  };
+  const fields = { retain: true, qos: 1 } as const;
+  const whileCut = async (): Promise<void> => {
+    pair.isDown = true;
+    pair.cut();
+    await site.publish('a', 'site', fields);
+  };
+  // A centre that has had no message from the site gets a refill.
+  await queuedBy(() => site.publish('b', 'first', fields));
+  equal(await queuedBy(whileCut), 1);
+  // The upload reads the centre's value, and drops it as a loop.
+  equal(await queuedBy(() => centre.publish('a', 'centre', fields)), 1);
+});
+
 test("a refill does not return the centre's deletion, which is older than the site's value", async () => {
   await using pair = await SitePair.start({ query: 'exactlyOnce=true', flows: twoWays });
   const { site, centre, clock } = pair;

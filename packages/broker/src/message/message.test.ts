@@ -133,7 +133,9 @@ suite('Message', () => {
       frames.require(layout, message);
       const frame = frames.bytes[layout]!.slice(frames.start[layout], frames.end[layout]);
       if (qos > 0) frame.set([0, 1], frames.packetIdAt[layout] - frames.start[layout]);
-      assert.deepEqual([...frame].slice(1), [...encodePacket(sent, version)!].slice(1));
+      // An encoded frame gets its first byte for each receiver.
+      const from = size < space.length ? 0 : 1;
+      assert.deepEqual([...frame].slice(from), [...encodePacket(sent, version)!].slice(from));
     }
   });
 

@@ -20,18 +20,13 @@ export class Printer {
   readonly #output: JoinedOutput;
   readonly #options: PrinterOptions;
   #left: number;
-  #isGone: boolean;
 
   /** @param onGone called when nobody reads the output any longer */
   constructor(output: Writable, options: PrinterOptions, onGone: () => void) {
     this.#output = new JoinedOutput(output);
     this.#options = options;
     this.#left = options.count ?? Number.POSITIVE_INFINITY;
-    this.#isGone = false;
-    output.on('error', () => {
-      this.#isGone = true;
-      onGone();
-    });
+    output.on('error', onGone);
   }
 
   /**
@@ -40,7 +35,7 @@ export class Printer {
    */
   async take(message: Message): Promise<boolean> {
     const { print, filterOut = [], skipRetained, retainedOnly, onRetained } = this.#options;
-    if (this.#left === 0 || this.#isGone) return true;
+    if (this.#left === 0 || this.#output.isGone) return true;
     if (retainedOnly && !message.retain) {
       this.#left = 0;
       return true;
