@@ -62,7 +62,7 @@ export class Deletions {
     context.router.reserve(deletedPrefix, 'private');
   }
 
-  /** @param message an empty retained message */
+  /** Remembers that this empty retained message has deleted its topic's value now. */
   note(message: Message): void {
     const { clock } = this.#context;
     const { topic } = message;
