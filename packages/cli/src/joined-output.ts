@@ -27,19 +27,25 @@ export class JoinedOutput {
     this.#parts.push(bytes);
     this.#length += bytes.length;
     if (this.#length >= joinedBytesMax || this.#output.writableNeedDrain) return this.flush();
-    if (this.#isScheduled) return;
-    this.#isScheduled = true;
-    systemClock.defer(() => {
-      this.#isScheduled = false;
-      this.#writeParts();
-    });
+    this.#schedule();
+    return undefined;
   }
 
   /** Writes at once. @returns as {@link write} does */
   flush(): Promise<unknown> | undefined {
     this.#writeParts();
     const output = this.#output;
-    if (output.writableNeedDrain && !this.isGone) return once(output, 'drain').catch(() => {});
+    const isFull = output.writableNeedDrain && !this.isGone;
+    return isFull ? once(output, 'drain').catch(() => {}) : undefined;
+  }
+
+  #schedule(): void {
+    if (this.#isScheduled) return;
+    this.#isScheduled = true;
+    systemClock.defer(() => {
+      this.#isScheduled = false;
+      this.#writeParts();
+    });
   }
 
   #writeParts(): void {

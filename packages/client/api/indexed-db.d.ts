@@ -111,6 +111,8 @@ export declare class Publication {
     waiter: Waiter | undefined;
     wasSent: boolean;
     line: Line<Publication> | undefined;
+    previous: Publication | undefined;
+    next: Publication | undefined;
     timer: Timer | undefined;
     turn: number;
     isSettled: boolean;
@@ -179,9 +181,17 @@ export interface PublishResult {
 }
 
 // line.d.ts
-export declare class Line<T> extends Set<T> {
+export interface Linked<T extends Linked<T>> {
+    line: Line<T> | undefined;
+    previous: T | undefined;
+    next: T | undefined;
+}
+export declare class Line<T extends Linked<T>> {
     #private;
+    size: number;
     peek(): T | undefined;
-    delete(item: T): boolean;
+    add(item: T): void;
     unshift(items: readonly T[]): void;
+    delete(item: T): void;
+    [Symbol.iterator](): Generator<T, void, undefined>;
 }
