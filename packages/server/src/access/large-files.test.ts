@@ -1,4 +1,4 @@
-import { deepEqual, ok } from 'node:assert/strict';
+import { deepEqual, ok, throws } from 'node:assert/strict';
 import { test } from 'node:test';
 import { mosquittoHash } from '@godwit/auth/internal';
 import { systemClock } from '@godwit/runtime';
@@ -11,6 +11,7 @@ import { watchFiles } from './file-changes.ts';
 import { Security } from './security.ts';
 
 const lineCount = 5000;
+const rule = (at: number): string => `[[rules]]\nallow = "publish"\ntopics = "dev-${at}"\n`;
 
 /** Counts the turns of the event loop during `work`. */
 async function turnsDuring(work: Promise<unknown>): Promise<number> {
@@ -57,16 +58,27 @@ test('a check, a new configuration and a reload parse large files in turns', asy
   );
 });
 
-test('a file of rules in TOML is scanned and checked in turns, and only once', async t => {
-  const rule = (at: number): string => `[[rules]]\nallow = "publish"\ntopics = "dev-${at}"\n`;
+test('a file of rules in TOML is parsed in turns, and only once', async t => {
   const file = new Fixture(t).write(
     'rules.toml',
-    Array.from({ length: 2000 }, (_, at) => rule(at)).join(''),
+    Array.from({ length: 5000 }, (_, at) => rule(at)).join(''),
   );
   const acl = { ...defaultConfig.acl, file };
   const reading = withParsedFiles({ authenticators: [], acl }, () => [readAcl(acl), readAcl(acl)]);
-  // Each rule has three lines and three places, and is checked.
-  ok((await turnsDuring(reading)) > 12);
+  ok((await turnsDuring(reading)) > 2);
   const [first, second] = await reading;
   deepEqual([first!.rules[1999].place, second === first], [`${file}:5998`, true]);
 });
+
+for (const [end, expected] of [
+  ['[[rules]]\nallow = "fly"\ntopics = "a"', /:1804: rules\.600: /],
+  ['[[rules]]\nallow = ', /:1804:\d+: not TOML/],
+  ['[groups]\nb = ["bob"]', /:1803: \[groups\] is defined twice/],
+  ['[other]', /:1803: there is no other/],
+] as const) {
+  test(`an error behind 600 rules has its place in the whole file: ${expected.source}`, t => {
+    const rules = Array.from({ length: 600 }, (_, at) => rule(at)).join('');
+    const file = new Fixture(t).write('rules.toml', `[groups]\na = ["ada"]\n${rules}${end}`);
+    throws(() => readAcl({ ...defaultConfig.acl, file }), expected);
+  });
+}

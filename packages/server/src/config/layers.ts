@@ -2,7 +2,6 @@
  * Merges configuration sources in layers and records each value's origin. Validation is in
  * `checkConfig`.
  */
-import { atOnce, type Steps } from '@godwit/runtime/internal';
 import { parse, TomlError } from 'smol-toml';
 import { ConfigError, type ConfigIssue, type Fault } from './config-error.ts';
 import type { Path } from './schema-node.ts';
@@ -39,28 +38,25 @@ export class Layers {
 
   /**
    * Adds a file as the first layer.
+   * @param linesBefore the lines of the file before `text`, if that is only a part of it
    * @throws ConfigError if it is not valid TOML
    */
-  addFile(name: string, text: string): void {
-    atOnce(this.addingFile(name, text));
-  }
-
-  /** {@link addFile} in steps. Only the library's parse is one piece. */
-  *addingFile(name: string, text: string): Steps<void> {
+  addFile(name: string, text: string, linesBefore = 0): void {
     try {
       Object.assign(this.value, parse(text));
     } catch (error) {
       if (!(error instanceof TomlError)) throw error;
       const [reason] = error.message.replace(/^Invalid TOML document: /, '').split('\n');
       throw new ConfigError([
-        { place: `${name}:${error.line}:${error.column}`, message: `not TOML: ${reason}` },
+        {
+          place: `${name}:${linesBefore + error.line}:${error.column}`,
+          message: `not TOML: ${reason}`,
+        },
       ]);
     }
     this.#file = { name, text };
-    for (const [key, line] of yield* tomlLines(text)) {
-      this.#origins.set(key, { place: `${name}:${line}`, line });
-      yield;
-    }
+    for (const [key, line] of tomlLines(text))
+      this.#origins.set(key, { place: `${name}:${linesBefore + line}`, line });
   }
 
   /** Notes that the file was converted, and makes it as a whole the origin of all values so far. */

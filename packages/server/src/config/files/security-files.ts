@@ -1,13 +1,6 @@
 /** Reads the authentication and authorization files, at start and on each reload. */
 import { X509Certificate } from 'node:crypto';
-import {
-  Acl,
-  type AclRule,
-  AclRuleError,
-  aclRule,
-  parseMosquittoAcl,
-  parseUsers,
-} from '@godwit/auth';
+import { Acl, parseMosquittoAcl, parseUsers } from '@godwit/auth';
 import {
   FileFaultError,
   mosquittoAclParser,
@@ -20,14 +13,12 @@ import { systemClock } from '@godwit/runtime';
 import { inTurns, type Steps } from '@godwit/runtime/internal';
 import { readTextFile, trimPem, whyUnreadable } from '@godwit/runtime/text-file';
 import type { AclConfig, AuthConfig } from '../config.ts';
-import { ConfigError, type ConfigIssue } from '../config-error.ts';
-import { Layers } from '../layers.ts';
+import { ConfigError } from '../config-error.ts';
 import type { Access } from '../live-keys.ts';
 import { clientIdRuleIssue } from './client-id-rule.ts';
+import { aclOfToml } from './toml-rules.ts';
 
-const rulesMax = 100_000;
-const membersMax = 1_000_000;
-const aclParser = new SharedParser(aclOf);
+const aclParser = new SharedParser(aclOfToml);
 
 /** Parses the files of users and rules in turns, so that `work` can read them without a stall. */
 export async function withParsedFiles<T>(
@@ -149,62 +140,4 @@ function explained<T>(read: () => T): T {
       faults.map(({ line, message }) => ({ place: `${file}:${line}`, message })),
     );
   }
-}
-
-function* aclOf(file: string, text: string): Steps<Acl> {
-  const layers = new Layers();
-  yield* layers.addingFile(file, text);
-  const issues: ConfigIssue[] = [];
-  const { rules = [], groups = {}, ...others } = layers.value;
-  for (const key of Object.keys(others)) {
-    const message = `there is no ${key}; expected [[rules]] and [groups]`;
-    issues.push({ place: layers.placeOf([key]), message });
-  }
-  if (!Array.isArray(rules) || rules.length > rulesMax) {
-    const place = layers.placeOf(['rules']);
-    throw new ConfigError([{ place, message: `rules: expected at most ${rulesMax} [[rules]]` }]);
-  }
-  const stage: AclRule[] = [];
-  for (const [at, rule] of rules.entries()) {
-    stage.push(...ruleOf(rule, ['rules', `${at}`], layers, issues));
-    yield;
-  }
-  const members = groupsOf(groups, layers, issues);
-  if (issues.length > 0) throw new ConfigError(issues);
-  return new Acl({ stages: [stage], groups: members });
-}
-
-function ruleOf(
-  value: unknown,
-  path: readonly string[],
-  layers: Layers,
-  issues: ConfigIssue[],
-): AclRule[] {
-  try {
-    return [aclRule(value, layers.placeOf(path))];
-  } catch (error) {
-    if (!(error instanceof AclRuleError)) throw error;
-    const where = error.key === '' ? path : [...path, error.key];
-    const message = `${path.join('.')}: ${error.message}`;
-    issues.push({ place: layers.placeOf(where), message });
-    return [];
-  }
-}
-
-function groupsOf(
-  groups: unknown,
-  layers: Layers,
-  issues: ConfigIssue[],
-): Map<string, ReadonlySet<string>> {
-  const found = new Map<string, ReadonlySet<string>>();
-  const entries = typeof groups === 'object' && groups !== null ? Object.entries(groups) : [];
-  for (const [name, members] of entries) {
-    const isList = Array.isArray(members) && members.length <= membersMax;
-    if (isList && members.every(one => typeof one === 'string')) found.set(name, new Set(members));
-    else {
-      const place = layers.placeOf(['groups', name]);
-      issues.push({ place, message: `groups.${name}: expected a list of user names` });
-    }
-  }
-  return found;
 }

@@ -1,12 +1,9 @@
 import { deepEqual } from 'node:assert/strict';
 import { test } from 'node:test';
-import { atOnce } from '@godwit/runtime/internal';
 import { tomlLines } from './toml-lines.ts';
 
 const lines = (text: string): Record<string, number> =>
-  Object.fromEntries(
-    [...atOnce(tomlLines(text))].map(([key, line]) => [key.replaceAll('\0', '/'), line]),
-  );
+  Object.fromEntries([...tomlLines(text)].map(([key, line]) => [key.replaceAll('\0', '/'), line]));
 
 test('keys, tables and comments', () => {
   const text = 'a = 1 # [no]\n\n# b = 2\n[t]\nc = "x # [y]"\nd.e = true\n["f g".h]\ni = 1.5\n';

@@ -2,7 +2,6 @@
  * Finds the line on which each key of a TOML document stands. The document is known to be valid:
  * this reads only as much of TOML as it takes to tell keys, strings and brackets apart.
  */
-import type { Steps } from '@godwit/runtime/internal';
 
 /** Joins the steps of a path into one key of a map; U+0000 occurs in no TOML key. */
 export function pathKey(path: readonly string[]): string {
@@ -10,7 +9,7 @@ export function pathKey(path: readonly string[]): string {
 }
 
 /** Line, counted from 1, of each key and table by its {@link pathKey}; array items have an index. */
-export function tomlLines(text: string): Steps<ReadonlyMap<string, number>> {
+export function tomlLines(text: string): ReadonlyMap<string, number> {
   return new Scanner(text).scan();
 }
 
@@ -30,12 +29,11 @@ class Scanner {
     this.#line = 1;
   }
 
-  *scan(): Steps<ReadonlyMap<string, number>> {
+  scan(): ReadonlyMap<string, number> {
     let table: readonly string[] = [];
     for (this.#skipBlank(); this.#at < this.#text.length; this.#skipBlank()) {
       if (this.#text[this.#at] === '[') table = this.#header();
       else this.#pair(table);
-      yield;
     }
     return this.#lines;
   }
