@@ -242,4 +242,15 @@ export const failedOnce: readonly FailedOnce[] = [
       ...['reactions', 'exports', 'delayed-syncs', 'balanced', 'shortages', 'full-queues'],
     ],
   },
+  // The model never saw the end of a blocked connection on a home that had left the cluster.
+  {
+    seed: 182170360,
+    steps: 200,
+    homes: 3,
+    switches: [
+      ...['delays', 'mount-points', 'stamps', 'queues', 'flows', 'presence', 'tuning', 'autosave'],
+      ...['workers', 'meters', 'house', 'crashes', 'disk-faults', 'restarts', 'calendar'],
+      ...['exports', 'stored-rights', 'every-home', 'suspensions', 'full-queues', 'paced-windows'],
+    ],
+  },
 ];

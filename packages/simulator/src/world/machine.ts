@@ -173,8 +173,10 @@ export class Machine {
     this.#options.model.crashed(this.#options.isHomeOf);
   }
 
-  /** Ends the process without telling the model. */
+  /** Ends the process. The model learns only of the connections whose sessions have left it. */
   end(): void {
+    // A client whose session has moved may still be connected here, if its output is blocked.
+    this.#life?.closeOthers(this.#options.isHomeOf);
     this.#options.shared?.kill();
     this.#life?.end();
     this.#life = null;
@@ -219,8 +221,6 @@ export class Machine {
   #died(how: string): void {
     this.trace(`died: ${how}`);
     if (this.#life === null) return;
-    // A client whose session has moved may still be connected here, if its output is blocked.
-    this.#life.closeOthers(this.#options.isHomeOf);
     this.end();
     this.#options.model.crashed(this.#options.isHomeOf);
   }
