@@ -253,4 +253,15 @@ export const failedOnce: readonly FailedOnce[] = [
       ...['exports', 'stored-rights', 'every-home', 'suspensions', 'full-queues', 'paced-windows'],
     ],
   },
+  // The model counted the copy that had filled a gap against a later SUBSCRIBE.
+  {
+    seed: 510014552,
+    steps: 200,
+    homes: 1,
+    switches: [
+      ...['delays', 'stamps', 'knobs', 'autosave', 'crashes', 'restarts', 'calendar', 'exports'],
+      ...['every-home', 'slow-starts', 'suspensions', 'shortages', 'default-policies'],
+      ...['full-queues', 'paced-windows', 'overflows', 'pauses'],
+    ],
+  },
 ];

@@ -151,7 +151,11 @@ export class OutboundCheck {
     const isFirst = !session.hasBegun(message);
     const count = session.begin(message, qos, ledger.crashes);
     if (session.isVague) return;
-    if (retain && qos > 0 && this.#mayFillGap(message)) return;
+    const fills = session.fills.get(message.name) ?? 0;
+    if (retain && qos > 0 && this.#mayFillGap(message)) {
+      if (!isFirst) session.fills.set(message.name, fills + 1);
+      return;
+    }
     const repeats = this.#repeatsOf(message, qos);
     if (lives + repeats === 0 && (feeds.length === 0 || !retain))
       this.#fail(packet, 'not subscribed');
@@ -159,7 +163,8 @@ export class OutboundCheck {
     const copies = qos === 2 ? message.origins.size : message.copies;
     // A feed that waits for another home outlasts its sent entries, so a crash repeats them.
     const fed = feeds.reduce((sum, { restarts = 0 }) => sum + 1 + ledger.imports + restarts, 0);
-    const allowed = lives * copies + fed + repeats + (shares > 0 ? ledger.reassignments : 0);
+    const allowed =
+      lives * copies + fed + fills + repeats + (shares > 0 ? ledger.reassignments : 0);
     if (count > allowed) this.#fail(packet, `sent ${count} times, ${allowed} allowed`);
     if (isFirst && !packet.dup) this.#inTime(packet, message, heldMs);
     // Even the first copy may be a repeat, if the subscription could have missed the live one.

@@ -55,6 +55,8 @@ export class SessionModel {
   sizeLeast: number;
   /** The Maximum Packet Size of each closed connection that had one, and the event of its end. */
   readonly pastSizeLimits: { sizeMax: number; until: number }[] = [];
+  /** By message, the further copies that may have filled a gap. */
+  readonly fills: Map<string, number> = new Map();
   /** The Session Expiry Interval. */
   expirySeconds: number;
   /** Earliest and latest end of the session if the client stays away; infinite while connected. */
