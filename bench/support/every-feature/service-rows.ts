@@ -22,7 +22,10 @@ function withLogin(url: string, username = ''): string {
   return url.replace('://', `://${username}:${password}@`);
 }
 
-/** @param startService returns the service's URL, with its login */
+/**
+ * The row of a flow that writes readings to `place` at a service.
+ * @param startService starts the service, and returns its URL with the login
+ */
 function flowRow(
   name: string,
   place: string,
@@ -76,7 +79,10 @@ async function untilDone(adminPort: number, goal: number): Promise<void> {
   }
 }
 
-/** @param startService returns the service's URL with its login, and the lines of `godwit.toml` */
+/**
+ * The row of logins that a service checks.
+ * @param startService starts the service, and returns its URL with the login, and then the lines of `godwit.toml`
+ */
 function loginRow(
   name: string,
   startService: (fixture: Fixture) => Promise<[url: string, ...settings: string[]]>,
