@@ -16,12 +16,15 @@ const pacedInflightMin = 20;
 /** The Receive Maximum that applies if the property is absent. */
 export const receiveMaximumDefault = 65_535;
 
-/** A client may be silent for one and a half Keep Alives, so two such periods are a quarter of one. */
+/**
+ * The window covers two periods, which together are a quarter of the Keep Alive. The silence that a
+ * client is allowed is one and a half Keep Alives, and so twelve periods.
+ */
 const periodsPerSilence = 12;
 
 interface WindowOwner extends QueueOwner {
   inflightMax: number;
-  pace: Pace | null;
+  pace: WindowPace | null;
   readonly isDurable: boolean;
   readonly feeds: SessionFeeds | null;
 }
@@ -30,7 +33,7 @@ interface WindowOwner extends QueueOwner {
  * Counts a client's acknowledgements in the present and the previous period, and gives its window that
  * size. It has a deadline only while the window is above its least size.
  */
-export class Pace extends Deadline {
+export class WindowPace extends Deadline {
   readonly #session: WindowOwner;
   /** The window never grows beyond this. */
   readonly #ceiling: number;
@@ -112,6 +115,6 @@ export function openWindow(
   const isQueueShort = (own?.queueMessagesMax ?? limits.queueMessagesMax) < ceiling;
   const isPaced = silenceTicks > 0 && !isChosen && !isQueueShort;
   session.pace?.end();
-  session.pace = isPaced ? new Pace(session, ceiling, silenceTicks) : null;
+  session.pace = isPaced ? new WindowPace(session, ceiling, silenceTicks) : null;
   session.inflightMax = isPaced ? pacedInflightMin : ceiling;
 }

@@ -30,7 +30,7 @@ import type { Departure } from './departure.ts';
 import { MemoryQueue } from './memory-queue.ts';
 import { countDrop, dropCauses, OfferOutcome } from './outcome.ts';
 import type { Outlet } from './outlet.ts';
-import { openWindow, type Pace } from './paced-window.ts';
+import { openWindow, type WindowPace } from './paced-window.ts';
 import { Qos0Order } from './qos0-order.ts';
 import { QueueExpiry } from './queue-expiry.ts';
 import { RetainedFeed } from './retained-feed.ts';
@@ -79,7 +79,7 @@ export class Session extends Deadline implements SharedReceiver, QueueOwner {
   /** Upper bound on messages in flight through the current outlet. */
   inflightMax: number;
   /** Null unless {@link inflightMax} follows the client's acknowledgements. */
-  pace: Pace | null;
+  pace: WindowPace | null;
   will: PendingWill | null;
   /** Null unless a rule sets limits for this client. */
   ownLimits: OwnLimits | null;

@@ -12,7 +12,7 @@ import { RemoteError, toRemoteError } from '../remote-error.ts';
 import { connectAndWatch, portProbe } from '../several-servers.ts';
 import { announceBridge, isBridge, skipUnread, triesPrivate } from './bridge-mode.ts';
 import type { ClientEngine } from './client-engine.ts';
-import { Pace } from './pace.ts';
+import { SendingPace } from './pace.ts';
 import type { Qos2Arrivals } from './qos2-arrivals.ts';
 import { type Qos2Sends, qos2InflightMax } from './qos2-sends.ts';
 import { Qos2Session } from './qos2-session.ts';
@@ -33,7 +33,7 @@ const stateSharers = new Map<string, Set<MqttConnection>>();
 /** The connections with `exactId`, each of which serves all flows of its remote. */
 const shared = new Map<string, MqttConnection>();
 /** A flow's pace outlives its connections, as its line does. */
-const paces = new WeakMap<object, Pace>();
+const paces = new WeakMap<object, SendingPace>();
 
 /** The server and client identifier of each bridge whose extension was refused. It does not ask again. */
 const plainServers = new Set<string>();
@@ -67,7 +67,7 @@ const unansweredBridgeText =
   'the remote closed the connection without an answer; if it has no extension for bridges, add "try_private false" to mosquitto.conf, or tryPrivate=false to the URL';
 
 export class MqttConnection {
-  readonly pace: Pace;
+  readonly pace: SendingPace;
   /** The size of the largest message of each flow that is sending. */
   readonly uploads: Map<FlowContext, number> = new Map();
   readonly client: Client;
@@ -142,7 +142,8 @@ export class MqttConnection {
     this.qos = Number(options.get('qos') ?? 1) as QoS;
     this.#inflightMax = inflightMaxOf(options, protocolVersion, flow);
     this.pace =
-      paces.get(flow.line ?? flow) ?? new Pace(flow.clock, Number(options.get('rate') ?? Infinity));
+      paces.get(flow.line ?? flow) ??
+      new SendingPace(flow.clock, Number(options.get('rate') ?? Infinity));
     paces.set(flow.line ?? flow, this.pace);
     this.#stateTopic = topic;
     this.#stateKey = JSON.stringify([flow.brokerId, server.host, remote.username, topic]);

@@ -13,7 +13,7 @@ import { isTurnOver, nextTurn } from '../turns.ts';
 import { withTimeout } from '../waiting.ts';
 import { connectMqtt, type MqttConnection, mqttError } from './mqtt-connection.ts';
 import { NewerValues } from './newer-values.ts';
-import type { Pace } from './pace.ts';
+import type { SendingPace } from './pace.ts';
 import { ownMarkOf, type RemoteValue, remoteValues } from './remote-values.ts';
 import { askedTopicsMax } from './retained-topics.ts';
 import { dryRunWord, isExactlyOnce, refillProperty, siteIdOf, siteProperty } from './site-marks.ts';
@@ -100,7 +100,7 @@ export class MqttSender {
     return this.#connection!.client;
   }
 
-  get pace(): Pace {
+  get pace(): SendingPace {
     return this.#connection!.pace;
   }
 

@@ -1,7 +1,7 @@
 import { equal } from 'node:assert/strict';
 import { test } from 'node:test';
 import { VirtualClock } from '@godwit/testkit';
-import { Pace } from './pace.ts';
+import { SendingPace } from './pace.ts';
 
 /** Each case lists how many messages the remote took before each refusal. */
 for (const [cause, taken, idleMs, perSecond] of [
@@ -13,7 +13,7 @@ for (const [cause, taken, idleMs, perSecond] of [
 ] as const) {
   test(`${cause} leads to ${perSecond} messages a second`, async () => {
     const clock = new VirtualClock();
-    const pace = new Pace(clock, Infinity);
+    const pace = new SendingPace(clock, Infinity);
     for (const count of taken) {
       for (let sent = 0; sent < count; sent += 1) pace.noteAccepted(1);
       await clock.advance(idleMs);

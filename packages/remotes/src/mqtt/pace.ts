@@ -19,7 +19,7 @@ const doublingMs = 30_000;
 /** A timer that is late by this much costs no throughput. */
 const slackMs = 20;
 
-export class Pace {
+export class SendingPace {
   readonly #clock: Clock;
   readonly #perSecondMax: number;
   #lowered: { perSecond: number; atMs: number } | null = null;

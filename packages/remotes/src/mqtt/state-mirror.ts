@@ -45,7 +45,7 @@ export class StateMirror {
   /** The centre has returned all values that this broker accepted before this monotonic time. */
   #echoedUntilMs = Number.NEGATIVE_INFINITY;
 
-  /** A centre's messages may be older than the values here, because its backlog is still arriving. */
+  /** The centre's backlog is still arriving, so its messages may be older than the values here. */
   #mayBeOld = false;
 
   /** Call it before subscribing. Null if the flow does not copy retained values. */
