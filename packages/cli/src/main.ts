@@ -109,7 +109,9 @@ export async function main(args: readonly string[]): Promise<number> {
   process.stdout.on('error', error => {
     // In `godwit … | head`, the reader closes the pipe early.
     // A server reports a failure of its log itself, and serves on.
-    if ((error as NodeJS.ErrnoException).code !== 'EPIPE' && args[0] !== 'serve') throw error;
+    if ((error as NodeJS.ErrnoException).code === 'EPIPE' || args[0] === 'serve') return;
+    process.stderr.write(`godwit ${args[0]}: cannot write its output: ${error.message}\n`);
+    process.exit(ExitCode.failure);
   });
   const [name = 'help', ...rest] = args;
   // The launcher handles the signals of `serve`.
