@@ -100,12 +100,13 @@ const logins: Row = {
 
 const aclOf = (name: string): string =>
   `user ${name}\ntopic write site/${name}/#\ntopic read cmd/${name}\n`;
-const tomlOf = (name: string): string =>
-  `[[rules]]\nuser = "${name}"\nallow = ["publish", "subscribe"]\ntopics = ["site/${name}/#"]\n`;
+/** Every rule changes with the number of names, so that the audit log has much to do. */
+const tomlOf = (name: string, _at: number, { length }: readonly string[]): string =>
+  `[[rules]]\nclientId = "${name}"\nallow = ["publish", "subscribe"]\ntopics = ["site${length}/${name}/#"]\n`;
 
 function reloadRow(isToml: boolean): Row {
   return {
-    name: `reload of 20,000 users with ${isToml ? 'rules in TOML' : "Mosquitto's rules"}`,
+    name: `reload of 20,000 users with ${isToml ? 'new rules in TOML' : "Mosquitto's rules"}`,
     peer: 'Mosquitto',
     warmUpRounds: 1,
     async start(fixture, command) {
@@ -123,7 +124,7 @@ function reloadRow(isToml: boolean): Row {
           const username = `dev-${names.push('')}`;
           appendFileSync(users, username + hash);
           appendFileSync(fixture.path('acl'), aclOf(username));
-          appendFileSync(toml, tomlOf(username));
+          fixture.write('rules.toml', names.map(tomlOf).join(''));
           process.kill(pid, 'SIGHUP');
           // A refused login would count towards a lock-out, so the round ends when the broker is calm.
           return 1;

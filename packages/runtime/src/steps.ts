@@ -4,7 +4,7 @@ import type { DatelessClock } from './clock.ts';
 /** Work that yields after each small step, and returns its result. */
 export type Steps<T> = Generator<void, T, undefined>;
 
-const stepsPerTurn = 1000;
+const stepsPerTurn = 100;
 
 export function atOnce<T>(steps: Steps<T>): T {
   for (;;) {
@@ -13,7 +13,7 @@ export function atOnce<T>(steps: Steps<T>): T {
   }
 }
 
-/** Gives the event loop a turn after every thousand steps. */
+/** Gives the event loop a turn after every hundred steps. */
 export async function inTurns<T>(clock: DatelessClock, steps: Steps<T>): Promise<T> {
   for (let count = 1; ; count += 1) {
     const next = steps.next();

@@ -75,7 +75,9 @@ test('a long list of changes continues in further entries', async () => {
     before: null,
     after: {},
   }));
-  await log.add({ ...entry('import'), changes }, true);
+  const adding = log.add({ ...entry('import'), changes }, true);
+  equal((await log.entries()).length, 1, 'each further entry waits for a turn');
+  await adding;
   const found = (await log.entries()).reverse();
   ok(found.length > 1);
   deepEqual(

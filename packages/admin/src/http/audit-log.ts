@@ -42,15 +42,22 @@ export class AuditLog {
    * @param isChange the request has changed something that lasts
    * @returns resolves when the entry is stored, when storing has failed, or after two seconds
    */
-  add(given: Omit<AuditEntry, 'time'>, isChange = false): Promise<void> {
+  async add(given: Omit<AuditEntry, 'time'>, isChange = false): Promise<void> {
     const time = new Date(this.#system.clock.wallMs()).toISOString();
     const { details: all, changes = [], ...fields } = given;
     this.#system.audit('admin', { ...fields, ...all });
     const details = sizeOf(all) > detailsBytesMax ? { isTooLarge: true } : all;
     const shelf = isChange ? this.#changes : this.#others;
-    for (const [at, part] of partsOf(changes).entries()) {
+    let count = 0;
+    for (const part of partsOf(changes)) {
+      if (count > 0) {
+        // A whole fleet's changes would hold up all clients.
+        void this.stored();
+        await new Promise<void>(next => this.#system.clock.defer(next));
+      }
+      count += 1;
       this.#lastNumber += 1;
-      const entry = { time, ...fields, details: at === 0 ? details : { part: at + 1 } };
+      const entry = { time, ...fields, details: count === 1 ? details : { part: count } };
       shelf.add(this.#lastNumber, part.length === 0 ? entry : { ...entry, changes: part });
     }
     return this.stored();
@@ -103,18 +110,18 @@ export class AuditLog {
 }
 
 /** Cuts a list of changes into at least one part. */
-function partsOf(changes: readonly AuditChange[]): AuditChange[][] {
-  const parts: AuditChange[][] = [[]];
+function* partsOf(changes: readonly AuditChange[]): Generator<AuditChange[], void, undefined> {
+  let part: AuditChange[] = [];
   let bytes = 0;
   for (const change of changes) {
     if (bytes > changesBytesMax) {
-      parts.push([]);
-      bytes = 0;
+      yield part;
+      [part, bytes] = [[], 0];
     }
-    parts.at(-1)!.push(change);
+    part.push(change);
     bytes += sizeOf(change);
   }
-  return parts;
+  yield part;
 }
 
 function sizeOf(value: object): number {

@@ -5,6 +5,7 @@
 
 import type { ClientInfo } from '@godwit/broker';
 import { groupKey } from '@godwit/broker/internal';
+import { atOnce, type Steps } from '@godwit/runtime/internal';
 import { type AclRule, withoutClientIdTopics } from './acl-rule.ts';
 import { ClientAcl } from './client-acl.ts';
 import { type Identity, identityOf } from './identity.ts';
@@ -34,7 +35,7 @@ export class Acl {
   readonly isMosquitto: boolean;
   readonly #options: AclOptions;
   readonly #rules: readonly AclRule[];
-  /** Built for the first client, so that the check of a file does not pay for it. */
+  /** Built by {@link indexed}, or else for the first client. */
   #stages: readonly RuleIndex[] | undefined;
   readonly #groupsByUser = new Map<string, string[]>();
 
@@ -51,6 +52,17 @@ export class Acl {
   /** All rules in evaluation order, without those supplied for a single client. */
   get rules(): readonly AclRule[] {
     return this.#rules;
+  }
+
+  /**
+   * Builds the index of the rules in steps, so that a large file holds up no client.
+   * @internal
+   */
+  *indexed(): Steps<this> {
+    const stages: RuleIndex[] = [];
+    for (const rules of this.#options.stages) stages.push(yield* RuleIndex.ofFile(rules));
+    this.#stages = stages;
+    return this;
   }
 
   /** Returns a copy whose first list also has `rules`. */
@@ -77,10 +89,10 @@ export class Acl {
     const facts = this.#factsOf(known);
     const [username] = facts.user;
     const skipsPatterns = isMosquitto && /[+#]/.test(known.clientId + (username ?? ''));
-    this.#stages ??= this.#options.stages.map(rules => RuleIndex.ofFile(rules));
-    const stages = this.#stages
-      .slice(0, skipsPatterns ? 1 : undefined)
-      .map(index => index.about(facts));
+    if (this.#stages === undefined) atOnce(this.indexed());
+    const stages = this.#stages!.slice(0, skipsPatterns ? 1 : undefined).map(index =>
+      index.about(facts),
+    );
     const brought = [...(identity?.rules ?? []), ...(identity?.denies ?? [])];
     const own = trustsClientId ? brought : brought.map(withoutClientIdTopics);
     const added = [

@@ -79,7 +79,8 @@ function* aclIn(file: string, text: string, onDoubt: (doubt: LineFault) => void)
   };
   // This rule matches no topic. Its presence makes receiving denied unless allowed.
   const onlyAllowed: AclRule = { ...everybody, actions: ['receive'], topics: [] };
-  return new Acl({ stages: [topics, [...patterns, everybody, onlyAllowed]], isMosquitto: true });
+  const stages = [topics, [...patterns, everybody, onlyAllowed]];
+  return yield* new Acl({ stages, isMosquitto: true }).indexed();
 }
 
 function ruleOf(rest: string, place: string): AclRule | null {

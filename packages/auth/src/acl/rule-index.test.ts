@@ -18,19 +18,38 @@ const rule = fc.record({
     { user: ['ada', 'ada'] },
     { user: 'bob' },
     { address: '127.0.0.0/8' },
+    { clientId: 'c' },
+    { user: 'ada', clientId: 'other' },
   ),
 });
 
+function answers(index?: RuleIndex, acl = new Acl({ stages: [[]] })): unknown[] {
+  const client = acl.of({ ...request(), username: 'ada' }, index);
+  return ['a', 'a/b', 'a/ada', 'x-c/1', 'b/1', 'c'].map(topic => [
+    client.publish(topic, 1, false),
+    client.subscribe(topic),
+    client.receiveDecision(topic),
+  ]);
+}
+
+test('the index of a file, which is partly built on demand, decides like a whole one', () => {
+  const others = Array.from({ length: 250 }, (_, at) =>
+    aclRule({ allow: 'publish', topics: `other/${at}` }, 'other'),
+  );
+  const lists = fc.array(rule, { maxLength: 4 });
+  const property = fc.property(lists, fc.constantFrom(0, 99, 250), lists, (first, count, last) => {
+    const [before, after] = [first, last].map(drawn =>
+      drawn.map(({ verdict, actions, topics, subject }, at) =>
+        aclRule({ [verdict]: actions, topics, ...subject }, `${at}`),
+      ),
+    );
+    const rules = [...before, ...others.slice(0, count), ...after];
+    deepEqual(answers(undefined, new Acl({ stages: [rules] })), answers(new RuleIndex(rules)));
+  });
+  fc.assert(property, { seed: 1, numRuns: 100 });
+});
+
 test('an index that was changed step by step decides like a new one', async () => {
-  const acl = new Acl({ stages: [[]] });
-  const answers = (index: RuleIndex): unknown[] => {
-    const client = acl.of({ ...request(), username: 'ada' }, index);
-    return ['a', 'a/b', 'a/ada', 'x-c/1', 'b/1', 'c'].map(topic => [
-      client.publish(topic, 1, false),
-      client.subscribe(topic),
-      client.receiveDecision(topic),
-    ]);
-  };
   const steps = fc.array(
     fc.tuple(fc.constantFrom('p', 'q', 'r'), fc.array(rule, { maxLength: 3 })),
   );

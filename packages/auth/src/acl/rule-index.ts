@@ -6,6 +6,7 @@
 
 import { BlockList, isIPv4, isIPv6 } from 'node:net';
 import { groupKey } from '@godwit/broker/internal';
+import type { Steps } from '@godwit/runtime/internal';
 import { type AclAction, type AclRule, placeholders } from './acl-rule.ts';
 import { entryOf, type RuleFilter, RuleTree } from './rule-tree.ts';
 
@@ -33,6 +34,8 @@ type RuleOrigin = (typeof RuleOrigin)[keyof typeof RuleOrigin];
 
 /** More than the rules of any one list. */
 const ranksPerOrigin = 2 ** 24;
+/** A file's rules are indexed, and put into trees, for the first client that needs them, but only this many at once. */
+const onDemandMax = 100;
 
 /** Rules with the same conditions that either all allow or all deny. */
 export class RuleGroup {
@@ -117,7 +120,7 @@ export class RuleIndex {
   readonly #attributeNames = new Set<string>();
   readonly #prefixLengths = new Set<number>();
   #fileRules: readonly AclRule[] = [];
-  /** By user, the places of those `#fileRules` that are in no group yet. */
+  /** By the key of `#groups`, the places of those `#fileRules` that are in no group yet. */
   readonly #unindexed = new Map<string, number[]>();
 
   constructor(rules: readonly AclRule[] = [], origin: RuleOrigin = RuleOrigin.ruleSet) {
@@ -126,15 +129,22 @@ export class RuleIndex {
   }
 
   /**
-   * An index that only answers {@link about}. The rules for a single user wait until that user comes,
-   * because a file with a whole fleet would hold up all clients.
+   * An index that only answers {@link about}. The rules for a single name wait until that client comes,
+   * because most of a fleet may be away.
    */
-  static ofFile(rules: readonly AclRule[]): RuleIndex {
+  static *ofFile(rules: readonly AclRule[]): Steps<RuleIndex> {
     const index = new RuleIndex([], RuleOrigin.file);
     index.#fileRules = rules;
     for (const [at, rule] of rules.entries()) {
-      if (rule.user?.length === 1) entryOf(index.#unindexed, rule.user[0], () => []).push(at);
-      else index.#add(index.#indexed(rule, at, ''));
+      const keys = index.#keysOf(rule);
+      const waiting = keys.length === 1 ? entryOf(index.#unindexed, keys[0], () => []) : null;
+      if (waiting !== null && waiting.length < onDemandMax) waiting.push(at);
+      else {
+        const group = index.#add(index.#indexed(rule, at, ''));
+        // A tree that exists grows with each further rule.
+        if (group.filters.size > onDemandMax) for (const one of rule.actions) group.treeOf(one);
+      }
+      yield;
     }
     return index;
   }
@@ -165,12 +175,7 @@ export class RuleIndex {
 
   /** The groups whose conditions the client meets. */
   about(facts: ClientFacts): RuleGroup[] {
-    for (const user of facts.user) {
-      for (const at of this.#unindexed.get(user) ?? [])
-        this.#add(this.#indexed(this.#fileRules[at], at, ''));
-      this.#unindexed.delete(user);
-    }
-    if (this.#groups.size === 0) return [];
+    if (this.#groups.size + this.#unindexed.size === 0) return [];
     const keys = [''];
     for (const key of nameKeys) for (const name of facts[key]) keys.push(`${key} ${name}`);
     for (const name of this.#attributeNames)
@@ -179,7 +184,12 @@ export class RuleIndex {
       keys.push(...facts.addresses.filter(isIPv4).map(address => networkKey(address, bits)));
     }
     const candidates = new Set<RuleGroup>();
-    for (const key of keys) for (const group of this.#groups.get(key) ?? []) candidates.add(group);
+    for (const key of keys) {
+      for (const at of this.#unindexed.get(key) ?? [])
+        this.#add(this.#indexed(this.#fileRules[at], at, ''));
+      this.#unindexed.delete(key);
+      for (const group of this.#groups.get(key) ?? []) candidates.add(group);
+    }
     return [...candidates].filter(group => group.isAbout(facts));
   }
 
@@ -193,8 +203,11 @@ export class RuleIndex {
     return { rule, filters };
   }
 
-  #add(one: IndexedRule): void {
-    entryOf(this.#byConditions, conditionsOf(one.rule), () => this.#newGroup(one.rule)).add(one);
+  #add(one: IndexedRule): RuleGroup {
+    const { rule } = one;
+    const group = entryOf(this.#byConditions, conditionsOf(rule), () => this.#newGroup(rule));
+    group.add(one);
+    return group;
   }
 
   #remove(one: IndexedRule): void {

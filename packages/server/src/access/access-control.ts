@@ -275,8 +275,8 @@ export class AccessControl {
     const changesOf =
       security && this.onFileChanges && (await import('./file-changes.ts')).watchFiles(security);
     const errors = (await security?.reload()) ?? [];
-    if (changesOf) this.onFileChanges?.(await changesOf());
     this.warnOfDoubts();
+    if (changesOf) this.onFileChanges?.(await changesOf());
     for (const error of errors) log.error('users or rules stay as they were', { error });
     if (errors.length === 0 || this.#isClosed) faults.delete(this.#faultKey);
     else

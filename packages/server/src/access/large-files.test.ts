@@ -47,11 +47,11 @@ test('a check, a new configuration and a reload parse large files in turns', asy
   for (const [at, way] of ways.entries()) {
     write(at + 1);
     const turns = await turnsDuring(way());
-    // Each of the three files takes five turns.
-    ok(turns > 12, `way ${at} gave ${turns} turns`);
+    // Each of the three files takes at least fifty turns.
+    ok(turns > 140, `way ${at} gave ${turns} turns`);
   }
   const changes = changesOf();
-  ok((await turnsDuring(changes)) > 32);
+  ok((await turnsDuring(changes)) > 320);
   deepEqual(
     (await changes).map(({ kind, after }) => `${kind} ${after === null ? 'gone' : 'new'}`),
     ['users gone', 'users new', 'rules gone', 'rules new'].flatMap(one => [one, one, one]),
@@ -68,6 +68,20 @@ test('a file of rules in TOML is parsed in turns, and only once', async t => {
   ok((await turnsDuring(reading)) > 2);
   const [first, second] = await reading;
   deepEqual([first!.rules[1999].place, second === first], [`${file}:5998`, true]);
+});
+
+test('a file that changes during its parse is parsed again in turns', async t => {
+  const fixture = new Fixture(t);
+  const write = (first: number): string =>
+    fixture.write('rules.toml', Array.from({ length: 1000 }, (_, at) => rule(first + at)).join(''));
+  const acl = { ...defaultConfig.acl, file: write(0) };
+  const read = () => withParsedFiles({ authenticators: [], acl }, () => readAcl(acl));
+  const once = await turnsDuring(read());
+  write(1);
+  const reading = read();
+  write(2);
+  ok((await turnsDuring(reading)) > 1.8 * once);
+  deepEqual((await reading)!.rules[0].topics, ['dev-2']);
 });
 
 for (const [end, expected] of [

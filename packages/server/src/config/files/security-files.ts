@@ -19,6 +19,8 @@ import { clientIdRuleIssue } from './client-id-rule.ts';
 import { aclOfToml } from './toml-rules.ts';
 
 const aclParser = new SharedParser(aclOfToml);
+/** A file that changes without a pause must not put a reload off for ever. */
+const parsesMax = 5;
 
 /** Parses the files of users and rules in turns, so that `work` can read them without a stall. */
 export async function withParsedFiles<T>(
@@ -35,21 +37,33 @@ export async function withParsedFiles<T>(
     ...rules.map(({ mosquittoFile }) => [mosquittoFile, mosquittoAclParser] as const),
   ];
   // The parsers hold their results only weakly.
-  const held: object[] = [];
-  for (const [file, parser] of files) {
-    if (file === undefined) continue;
-    try {
-      const steps: Steps<object> = parser.steps(file, textOf(file), () => {});
-      held.push(await inTurns(systemClock, steps));
-    } catch (error) {
+  const held: { readonly text: string | undefined; readonly outcome: unknown }[] = [];
+  // A file that has changed meanwhile is parsed again, because `work` would do that in one piece.
+  for (let left = parsesMax, isStale = true; isStale && left > 0; left -= 1) {
+    for (const [at, [file, parser]] of files.entries()) {
+      const text = textIfAny(file);
+      const steps: Steps<object> | undefined =
+        text === undefined ? undefined : parser.steps(file!, text, () => {});
       // `work` gets the same error, and reports it.
-      held.push(error as Error);
+      held[at] = {
+        text,
+        outcome: steps && (await inTurns(systemClock, steps).catch(error => error)),
+      };
     }
+    isStale = files.some(([file], at) => textIfAny(file) !== held[at].text);
   }
   try {
     return await work();
   } finally {
     held.length = 0;
+  }
+}
+
+function textIfAny(file: string | undefined): string | undefined {
+  try {
+    return file === undefined ? undefined : readTextFile(file);
+  } catch {
+    return undefined;
   }
 }
 

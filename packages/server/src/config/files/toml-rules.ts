@@ -7,7 +7,7 @@ import { Layers } from '../layers.ts';
 const rulesMax = 100_000;
 const membersMax = 1_000_000;
 /** The library parses a text in one piece, so it gets this many rules at a time. */
-const rulesPerPart = 250;
+const rulesPerPart = 100;
 
 /** @throws ConfigError */
 export function* aclOfToml(file: string, text: string): Steps<Acl> {
@@ -35,7 +35,7 @@ export function* aclOfToml(file: string, text: string): Steps<Acl> {
     else issues.push({ place: layers.placeOf(['groups']), message: '[groups] is defined twice' });
   }
   if (issues.length > 0) throw new ConfigError(issues);
-  return new Acl({ stages: [stage], groups: members ?? new Map() });
+  return yield* new Acl({ stages: [stage], groups: members ?? new Map() }).indexed();
 }
 
 /** Cuts the text before lines `[[rules]]`, and parses each part. No value of a rule can hold such a line. */
