@@ -1,13 +1,15 @@
 /** `godwit store` on what a real server has left behind. */
 
 import { deepEqual, equal, match } from 'node:assert/strict';
+import { spawnSync } from 'node:child_process';
+import { existsSync } from 'node:fs';
 import { open, readdir, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { after, before, suite, test } from 'node:test';
 import { defaultConfig } from '@godwit/server';
 import { Fixture } from '@godwit/testkit/fixture';
 import type { Outcome } from '@godwit/testkit/program';
-import { godwit, portOf, ServerSite } from './harness.ts';
+import { godwit, launcher, portOf, ServerSite } from './harness.ts';
 
 suite('godwit store', () => {
   const shared = new ServerSite({ after });
@@ -45,6 +47,16 @@ suite('godwit store', () => {
     const none = { will: 0, ban: 0, user: 0 };
     deepEqual(counts, { session: 2, subscription: 2, message: 3, retained: 3, ...none });
     deepEqual(queues[1], { clientId: 'bert', waiting: 3, inFlight: 0, payloadBytes: 10 });
+  });
+
+  test('an export to a full disk names the cause', { skip: !existsSync('/dev/full') }, async () => {
+    await using full = await open('/dev/full', 'w');
+    const stdio = ['ignore', full.fd, 'pipe'] as const;
+    const { status, stderr } = spawnSync(process.execPath, [launcher, 'store', 'export', data], {
+      stdio: [...stdio],
+    });
+    equal(status, 1);
+    match(`${stderr}`, /^godwit store: cannot write its output: ENOSPC.*\n$/);
   });
 
   test('export, import and export again give the same lines, and a server serves them', async t => {

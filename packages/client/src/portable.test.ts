@@ -1,6 +1,6 @@
 import { deepEqual, equal, throws } from 'node:assert/strict';
 import { test } from 'node:test';
-import { abortWith, newUrl, throwIfAborted } from './portable.ts';
+import { abortWith, errorText, newUrl, throwIfAborted } from './portable.ts';
 
 /** Parses as in React Native, whose URL knows no host after `ws:`. */
 function onPhone(text: string): URL {
@@ -47,4 +47,10 @@ test('a signal that drops its reason keeps the first one', () => {
   for (const text of ['first', 'second']) abortWith(controller, new Error(text));
   throws(() => throwIfAborted(signal), /first/);
   equal(signal.aborted, true);
+});
+
+test('the text of a thrown value is its message, its code or itself', () => {
+  const refused = Object.assign(new AggregateError([]), { code: 'ECONNREFUSED' });
+  const thrown = [new Error('gone'), refused, 'plain', new Error(''), null, { code: 5 }];
+  deepEqual(thrown.map(errorText), ['gone', 'ECONNREFUSED', 'plain', '', '', '']);
 });

@@ -356,3 +356,20 @@ suite('NodeDisk', () => {
     (await DataDirectory.open(disk)).close();
   });
 });
+
+test('a released entry lets a refused one in, although nothing else is written', async () => {
+  const world = new World();
+  const { engine, accept } = await world.start();
+  const { accepts } = engine;
+  const entry = new Uint8Array(200 * KIB);
+  const [, second] = [await accept(entry), await accept(entry)];
+  let drains = 0;
+  accepts.onDrain(() => {
+    drains += 1;
+  });
+  assert.equal(accepts.offer(entry, 0, entry.length, 1), 0);
+  await world.clock.settle();
+  accepts.release(second);
+  await world.clock.settle();
+  assert.equal(drains, 1);
+});

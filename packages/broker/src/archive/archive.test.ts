@@ -361,6 +361,25 @@ suite('rare records', () => {
       await assert.rejects(written([session('a'), record]), new RegExp(`RangeError: ${name}: `));
   });
 
+  test('each number of an export is refused if it is negative, a fraction or too large', async () => {
+    const records = await recordsOf((await fullWorld()).engine.crash());
+    const accepted = new Set<string>();
+    for (const [at, record] of records.entries()) {
+      const fields = record.kind === 'message' ? { ...record, arrivedAtMs: 1 } : record;
+      // A QoS is part of a record's type, which the reader of an export's lines checks.
+      const numbers = Object.entries({ ...fields, qos: null }).filter(
+        ([, one]) => typeof one === 'number',
+      );
+      for (const [name] of numbers)
+        for (const wrong of [-1, 0.5, 2 ** 60])
+          await written(records.with(at, { ...record, [name]: wrong })).then(
+            () => accepted.add(`${record.kind} ${name} ${wrong}`),
+            error => assert.ok(error instanceof RangeError, error),
+          );
+    }
+    assert.deepEqual([...accepted], []);
+  });
+
   test('a repair counts the messages of a lost session, and takes retained ones from the log', async () => {
     const engine = (await fullWorld()).engine.crash();
     engine.sessions.values.delete('bert');

@@ -49,6 +49,21 @@ for (const isAcknowledged of [false, true]) {
   });
 }
 
+test('[MQTT-4.6.0-1] a new connection resends from the beginning, wherever the last one stood', async () => {
+  const world = await durableWorld({}, true);
+  const { accepts } = world.engine;
+  await world.lasting({}, 'a');
+  for (const text of '123') world.broker.publish('a', text, { qos: 1 });
+  await world.sync();
+  const [, [at, { bytes }]] = accepts.held;
+  const read = Promise.withResolvers<Uint8Array>();
+  accepts.coming.set(at, read.promise);
+  await (await world.lasting()).expect(PacketType.publish);
+  const client = await world.lasting();
+  read.resolve(bytes);
+  deepEqual(await textsAt(client), [...'123']);
+});
+
 test('a new message does not overtake a resend that waits for memory', async t => {
   const world = await durableWorld({}, true);
   const first = await world.lasting({}, 'a');

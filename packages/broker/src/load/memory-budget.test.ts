@@ -142,7 +142,8 @@ for (const protocolVersion of [4, 5] as const) {
       );
       const bytes = Buffer.concat([large, fitting]);
       for (let at = 0, step = 1; at < bytes.length; at += step) {
-        if (at < large.length) assert(bench.broker.memory.holders.incoming < 1000);
+        const { incoming } = bench.broker.memory.holders;
+        if (at < large.length) assert(incoming < 1000 && (at < 250 || incoming >= topic.length));
         step = at < 250 ? 1 : 30_000;
         client.send(bytes.subarray(at, at + step));
         await bench.settle();

@@ -100,3 +100,15 @@ test('a stored reader keeps its place when its session moves to another home', a
     assert.deepEqual(await textsAt(await world.lasting(clientId)), ['after']);
   }
 });
+
+test('the readers of a home that has crashed count no more', async () => {
+  const world = await meshWorld(['0', '1', '2'], { broker });
+  await asked(await world.connected(world.keyOn('1', 'r')), '$stream/readings');
+  const readersAfter = async (ms: number): Promise<number> => {
+    await world.clock.advance(ms);
+    return world.brokers.get('0')!.streams.list()[0].readers;
+  };
+  assert.equal(await readersAfter(5000), 1);
+  world.crash('1');
+  assert.equal(await readersAfter(5000), 0);
+});

@@ -22,7 +22,7 @@ export function defaultClock(): Clock {
   return sharedClock;
 }
 
-function pageClock(): Clock {
+export function pageClock(): Clock {
   const script = URL.createObjectURL(new Blob(['setInterval(()=>postMessage(0),250)']));
   /** The deadline of each pending timer. */
   const timers = new Map<() => void, number>();
