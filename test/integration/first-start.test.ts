@@ -20,7 +20,7 @@ test("the first start on Mosquitto's data logs what the guide shows", { skip }, 
     mosquitto_pub -q 1 -r -t door -m open; kill $!; wait $!`);
   // The image runs this command.
   const log = await machine.must(`godwit serve --as-mosquitto -c ${conf} > /run/log 2>&1 &
-    until grep -q 'memory card' /run/log || ! kill -0 $!; do sleep 0.1; done
+    until grep -qs 'memory card' /run/log || ! kill -0 $!; do sleep 0.1; done
     kill $!; wait $!; cat /run/log`);
   assertShown('guides/migrate-from-mosquitto.md', 'compose logs', log);
 });
