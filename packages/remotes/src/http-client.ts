@@ -34,6 +34,8 @@ export class HttpClient {
   readonly #flow: Waiter;
   /** The bodies of all open requests, which share the line. */
   #openBytes = 0;
+  /** The open requests, the oldest first, each with the function that starts its timeout again. */
+  readonly #open = new Map<http.ClientRequest, () => void>();
   #isClosed = false;
 
   constructor(address: URL, { tls, proxy }: Pick<RemoteConfig, 'tls' | 'proxy'>, flow: Waiter) {
@@ -56,7 +58,7 @@ export class HttpClient {
       try {
         return await withTimeout(
           this.#flow,
-          onProgress => exchange(request, body, onProgress),
+          onProgress => this.#exchange(request, body, onProgress),
           () => this.#openBytes,
         );
       } catch (error) {
@@ -65,6 +67,7 @@ export class HttpClient {
         if (!(request.reusedSocket && isReset(error))) throw error;
       } finally {
         this.#openBytes -= body.length;
+        this.#open.delete(request);
       }
     }
     throw new RemoteError('down', 'the connection was closed');
@@ -73,6 +76,22 @@ export class HttpClient {
   close(): void {
     this.#isClosed = true;
     this.#agent.destroy();
+  }
+
+  /** An answer is progress for the later requests, which may have waited behind it on the line. */
+  async #exchange(
+    request: http.ClientRequest,
+    body: Uint8Array,
+    onProgress: () => void,
+  ): Promise<HttpResponse> {
+    this.#open.set(request, onProgress);
+    const response = await exchange(request, body, onProgress);
+    let isLater = false;
+    for (const [other, progress] of this.#open) {
+      if (isLater) progress();
+      isLater ||= other === request;
+    }
+    return response;
   }
 }
 

@@ -15,16 +15,22 @@ export function paddedPayload(n: number, bytes: number): string {
 
 /** `holdMs` imitates a rate limit that delays instead of refusing, as the quotas of Kafka do. */
 const lines = [
-  { title: 'a line of 64 kbit/s', bytesPerSecond: 8000, holdMs: 0 },
-  { title: 'a rate limit of 64 kB in 10 s', bytesPerSecond: 1e6, holdMs: 10_000 },
+  { title: 'a line of 64 kbit/s', bytesPerSecond: 8000, holdMs: 0, early: 0 },
+  { title: 'a rate limit of 64 kB in 10 s', bytesPerSecond: 1e6, holdMs: 10_000, early: 0 },
 ];
+/**
+ * The `early` messages pass before the limit takes hold, so the flow expects a fast line. Where one
+ * request carries the whole backlog, the flow learns better only from a timeout.
+ */
+const surprise = { ...lines[1], title: 'a rate limit that begins late', early: 2 };
 
 export function lineContract(kind: RemoteUnderTest, remote: () => TestRemote): void {
   const skip = kind.server === true ? false : kind.server.lacks;
-  for (const { title, bytesPerSecond, holdMs } of lines) {
+  const own = kind.name === 'http' ? [...lines, surprise] : lines;
+  for (const { title, bytesPerSecond, holdMs, early } of own) {
     test(`a backlog passes ${title} once, and without an outage`, { skip }, async t => {
       const fixture = new Fixture(t);
-      const { place, stored } = await remote().target(`line_${holdMs}`);
+      const { place, stored } = await remote().target(`line_${holdMs + early}`);
       const clock = new SkippingClock();
       let quotaBytes = 64_000;
       const pass = (ms: number): void => {
@@ -34,7 +40,13 @@ export function lineContract(kind: RemoteUnderTest, remote: () => TestRemote): v
       };
       const [line, url] = await SlowLine.before(fixture, remote().url, { bytesPerSecond, pass });
       const flow = fixture.own(await startFlow({ ...remote(), url }, place, {}, clock));
-      await flow.publish(range(1, 50).map(n => paddedPayload(n, 8000)));
+      const payloads = range(1, 50).map(n => paddedPayload(n, 8000));
+      await flow.publish(payloads.slice(0, early));
+      await flow.until(({ counts }) => counts.done === early);
+      // Without a pause, the first write may have only a small part of the backlog.
+      if (early === 0) await flow.flows.setPaused('f', true);
+      await flow.publish(payloads.slice(early));
+      if (early === 0) await flow.flows.setPaused('f', false);
       await flow.until(
         ({ waitingMessages, lastError }) => waitingMessages === 0 || lastError !== null,
       );
