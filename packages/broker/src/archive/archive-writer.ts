@@ -196,7 +196,6 @@ export class ArchiveWriter {
     const { clientId, number, retain, identifiers, share } = target;
     const qos = target.isQos0 ? 0 : target.qos;
     const progress = this.#progressOf(clientId);
-    progress.check(number);
     for (const identifier of identifiers) checkInteger(identifier, 1, identifierMax, 'identifiers');
     if (share !== null && !progress.isHome && (parseTopicFilter(share)?.share ?? null) === null) {
       throw new RangeError('share: is not a shared filter');

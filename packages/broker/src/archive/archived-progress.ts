@@ -78,8 +78,8 @@ export class ArchivedProgress {
     );
   }
 
-  /** @throws RangeError unless a message may have this number */
-  check(number: number): void {
+  /** Adds a message. @throws RangeError unless it may have this number */
+  add(number: number): void {
     if (!Number.isInteger(number) || number < 1 || number > numberMax) {
       throw new RangeError(`number: is ${number}, expected an integer from 1 to ${numberMax}`);
     }
@@ -87,11 +87,6 @@ export class ArchivedProgress {
       throw new RangeError(`number: ${number} comes after ${this.#lastNumber}`);
     }
     if (number <= this.#sentUpTo) this.#checkFlight(number, 'number');
-  }
-
-  /** Adds a message that has passed {@link check}. */
-  add(number: number): void {
-    this.check(number);
     this.#lastNumber = number;
     if (number <= this.#sentUpTo) this.#flight.add(number);
   }

@@ -67,5 +67,8 @@ test('metrics: counts, and Prometheus text', async t => {
   assert.match(counts.text(), /^mqtt_client_published_total\{qos="1"\} 1$/m);
   assert.match(counts.text('x'), /^x_refused_total 1$/m);
   assert.match(counts.text(), /^mqtt_client_published_bytes_total 3$/m);
+  assert.match(counts.text(), /^mqtt_client_received_total\{qos="1"\} 1$/m);
+  assert.match(counts.text(), /^mqtt_client_received_bytes_total \d+$/m);
+  assert.match(counts.text(), /^mqtt_client_publishing 0$/m);
   assert.match(counts.text(), /^mqtt_client_publish_failures_total 1$/m);
 });
