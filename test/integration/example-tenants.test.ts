@@ -10,6 +10,7 @@ import { MemoryLogs } from '@godwit/storage-local/internal/memory-logs';
 import { until } from '@godwit/testkit';
 import { Fixture } from '@godwit/testkit/fixture';
 import { freePort } from '@godwit/testkit/free-port';
+import { isLongRun } from '@godwit/testkit/internal';
 import type { Browser, Page } from 'playwright-core';
 import { createServer, defaultClientConditions } from 'vite';
 import { callApi } from '../../packages/server/src/testing/call-api.ts';
@@ -287,7 +288,7 @@ suite('fridges of several customers', {
     browser = fixture.own(await Visitor.launch());
   });
 
-  for (const isCluster of [false, true]) {
+  for (const isCluster of isLongRun ? [false, true] : [false]) {
     test(`one floods, a fridge is sold, and one leaves ${isCluster ? 'a cluster' : 'a broker'}`, async t => {
       const product = new Product(t);
       await product.open(isCluster);

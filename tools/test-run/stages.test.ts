@@ -30,8 +30,10 @@ test('a file of any stage is found by its path or its name, and runs once', () =
 test('the long files exist, and only they are left out of a short run', () => {
   const selected = [...selectFiles(stages, []).values()].flat();
   const leftOut = stages.flatMap(filesOf).filter(file => !selected.includes(file));
-  deepEqual(leftOut, process.env.LONG_TRIALS ? [] : longFiles);
-  deepEqual(select(['sixty-days.test.ts']), [`integration ${longFiles[0]}`]);
+  deepEqual(leftOut.sort(), process.env.LONG_TRIALS ? [] : longFiles.toSorted());
+  deepEqual(select(['sixty-days.test.ts']), [
+    'integration test/integration/operate/sixty-days.test.ts',
+  ]);
 });
 
 test('a name that selects nothing is an error', () => {

@@ -61,16 +61,48 @@ export const stages: readonly Stage[] = [
   { name: 'cluster', patterns: ['test/system/cluster/**/*.test.ts'], processes: 1, ...systems },
 ];
 
-/** These files take minutes each. They run in `npm run trials -- long`, or when they are named. */
+/**
+ * These files run in `npm run trials -- long`, or when they are named. Each is dear, and its subject
+ * seldom changes, or has a cheaper test in every run.
+ */
 export const longFiles: readonly string[] = [
+  // They check a checker.
+  'packages/conformance/integration/mutants.test.ts',
+  'packages/simulator/integration/homes-mutants.test.ts',
+  'packages/simulator/integration/simulate.test.ts',
+  // The simulation covers their subjects.
+  'packages/broker/integration/with-engine.test.ts',
+  'test/system/logins/wrong-rules.test.ts',
+  // They go through long times, every interruption, or every holder of memory.
+  'packages/server/integration/large-messages.test.ts',
+  'test/integration/operate/backup-installation.test.ts',
   'test/integration/operate/sixty-days.test.ts',
-  'test/system/client/test-runners.test.ts',
+  'test/integration/operate/twenty-one-years.test.ts',
   'test/system/databases/failovers.test.ts',
   'test/system/databases/ledger.test.ts',
+  'test/system/operate/memory.test.ts',
+  // They build and install. Every run has the Debian package under systemd, the archives and a clone.
+  'test/integration/old-node.test.ts',
+  'test/system/install/chart.test.ts',
   'test/system/install/client-on-a-phone.test.ts',
   'test/system/install/client-projects.test.ts',
+  'test/system/install/docker.test.ts',
+  'test/system/install/packages.test.ts',
   'test/system/install/release.test.ts',
+  'test/system/install/restore.test.ts',
+  'test/system/install/systemd.test.ts',
   'test/system/native/sanitizers.test.ts',
+  // They try further programs, servers or pages.
+  'test/integration/dashboard/tenant-pages.test.ts',
+  'test/integration/databases/sentinel-storage.test.ts',
+  'test/system/client/other-servers.test.ts',
+  'test/system/client/test-runners.test.ts',
+  'test/system/clients/certificates.test.ts',
+  'test/system/clients/crowd.test.ts',
+  'test/system/dashboard/pages.test.ts',
+  'test/system/remotes/company.test.ts',
+  'test/system/remotes/examples.test.ts',
+  'test/system/remotes/sparkplug-site.test.ts',
 ];
 
 const isDue = (file: string): boolean =>

@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { repairStore, verifyStore } from '@godwit/server/data';
 import { eventually, until } from '@godwit/testkit';
+import { isLongRun } from '@godwit/testkit/internal';
 import { nativeMissing } from '@godwit/transport-linux';
 import { godwit, type Json, Site } from '../../support/site.ts';
 
@@ -35,7 +36,7 @@ async function offsetsIn(site: Site, query: string): Promise<number[]> {
   return offsets;
 }
 
-for (const homes of [1, 2]) {
+for (const homes of isLongRun ? [1, 2] : [1]) {
   const skip = homes > 1 && (nativeMissing() ?? false);
   const threads = `[threads]\nhomes = ${homes}\n`;
 

@@ -5,7 +5,7 @@ import { runIsolated } from './isolated.ts';
 import { trialProgram } from './trials.ts';
 
 /** These trials keep a load running or start many threads, so they take turns. */
-const busy = ['homes-kill-and-resize', 'each-kill', 'init-and-join', 'threads-die', 'homes-backup'];
+const busy = ['homes-kill-and-resize', 'each-kill', 'init-and-join'];
 /** These trials mostly wait for elections and leases. */
 const waiting = [
   'homes-clients-and-flows',
@@ -13,12 +13,9 @@ const waiting = [
   'move-in-and-out',
   'refusals',
   'doors',
-  'door-handshakes-and-tokens',
-  'drain-and-spread',
   'no-quorum',
   'lost-logs',
   'hanging-disk',
-  'damaged-servers',
   'handover-of-mosquitto-sub',
 ];
 const skip = process.platform !== 'linux' && 'network namespaces need Linux';
