@@ -32,7 +32,7 @@ function answers(index?: RuleIndex, acl = new Acl({ stages: [[]] })): unknown[] 
   ]);
 }
 
-test('the index of a file, which is partly built on demand, decides like a whole one', () => {
+test('the index of a file, which is partly built on demand, decides like a whole one', async () => {
   const others = Array.from({ length: 250 }, (_, at) =>
     aclRule({ allow: 'publish', topics: `other/${at}` }, 'other'),
   );
@@ -46,7 +46,7 @@ test('the index of a file, which is partly built on demand, decides like a whole
     const rules = [...before, ...others.slice(0, count), ...after];
     deepEqual(answers(undefined, new Acl({ stages: [rules] })), answers(new RuleIndex(rules)));
   });
-  fc.assert(property, { seed: 1, numRuns: 100 });
+  await fc.assert(property, { seed: 1, numRuns: 100 });
 });
 
 test('an index that was changed step by step decides like a new one', async () => {

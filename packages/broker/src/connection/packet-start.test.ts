@@ -7,7 +7,7 @@ import { announcedBytes, oversizedPublish } from './packet-start.ts';
 
 const payloadBytesMax = 200;
 
-test('each start of a PUBLISH is oversized once it shows a payload above the limit', () => {
+test('each start of a PUBLISH is oversized once it shows a payload above the limit', async () => {
   const shape = fc.record({
     version: fc.constantFrom(4, 5),
     qos: fc.constantFrom(0, 1, 2),
@@ -32,7 +32,7 @@ test('each start of a PUBLISH is oversized once it shows a payload above the lim
       );
     }
   });
-  fc.assert(property, { seed: 1, numRuns: 50 });
+  await fc.assert(property, { seed: 1, numRuns: 50 });
 });
 
 test('no other packet is taken for an oversized PUBLISH', () => {

@@ -1,5 +1,6 @@
 import { deepEqual } from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
+import { Fixture } from '@godwit/testkit/fixture';
 import { pageClock } from './page-clock.ts';
 
 /** A page whose own timers and whose worker's ticks come only when the test says so. */
@@ -16,7 +17,7 @@ function page(t: TestContext) {
     }
   }
   Object.assign(globalThis, { Worker });
-  t.after(() => Reflect.deleteProperty(globalThis, 'Worker'));
+  new Fixture(t).defer(() => Reflect.deleteProperty(globalThis, 'Worker'));
   t.mock.property(
     globalThis,
     'MessageChannel',

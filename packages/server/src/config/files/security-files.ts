@@ -36,21 +36,19 @@ export async function withParsedFiles<T>(
     ...rules.map(({ file }) => [file, aclParser] as const),
     ...rules.map(({ mosquittoFile }) => [mosquittoFile, mosquittoAclParser] as const),
   ];
+  const texts = (): (string | undefined)[] => files.map(([file]) => textIfAny(file));
   // The parsers hold their results only weakly.
-  const held: { readonly text: string | undefined; readonly outcome: unknown }[] = [];
+  const held: unknown[] = [];
   // A file that has changed meanwhile is parsed again, because `work` would do that in one piece.
-  for (let left = parsesMax, isStale = true; isStale && left > 0; left -= 1) {
+  for (let left = parsesMax; left > 0; left -= 1) {
+    const read = texts();
     for (const [at, [file, parser]] of files.entries()) {
-      const text = textIfAny(file);
-      const steps: Steps<object> | undefined =
-        text === undefined ? undefined : parser.steps(file!, text, () => {});
+      if (read[at] === undefined) continue;
+      const steps: Steps<object> = parser.steps(file!, read[at], () => {});
       // `work` gets the same error, and reports it.
-      held[at] = {
-        text,
-        outcome: steps && (await inTurns(systemClock, steps).catch(error => error)),
-      };
+      held[at] = await inTurns(systemClock, steps).catch(error => error);
     }
-    isStale = files.some(([file], at) => textIfAny(file) !== held[at].text);
+    if (texts().every((text, at) => text === read[at])) break;
   }
   try {
     return await work();
