@@ -1,6 +1,7 @@
 /** Opens and closes the admin listener and its background tasks. */
 
 import { createServer, type RequestListener, type Server } from 'node:http';
+import { systemClock } from '@godwit/runtime';
 import type { Listener } from '@godwit/transport';
 import { upgradeOnlyToWebSockets } from '@godwit/transport/internal';
 import type { AdminSystem } from './admin-system.ts';
@@ -168,7 +169,7 @@ function httpServer(options: HandlerOptions): {
   // The routes and their framework take longer to load than the broker, so the first request does it.
   let listener: Promise<RequestListener> | undefined;
   const server = createServer((request, response) => {
-    listener ??= import('./app/admin-app.ts').then(app => app.requestListener(parts));
+    listener ??= loadApp().then(app => app.requestListener(parts));
     listener.then(
       listen => listen(request, response),
       (error: Error) => {
@@ -183,4 +184,13 @@ function httpServer(options: HandlerOptions): {
   boundConnections(server, connectionsMax);
   server.requestTimeout = requestTimeoutMs;
   return { server, running, view };
+}
+
+/** Loads zod, the routes and their framework in turns, because together they would hold up all clients. */
+async function loadApp(): Promise<typeof import('./app/admin-app.ts')> {
+  const turn = (): Promise<void> => new Promise(next => systemClock.defer(next));
+  await import('./routes/paging.ts').then(turn);
+  await import('./routes/server-routes.ts').then(turn);
+  await import('./routes/api-routes.ts').then(turn);
+  return import('./app/admin-app.ts').finally(turn);
 }
