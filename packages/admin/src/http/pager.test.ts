@@ -15,6 +15,14 @@ test('searches pause after a costly item, and a fifth search ends the oldest', a
   deepEqual(await Promise.all(searches), [503, 3, 3, 3, 3]);
 });
 
+test('a page of large items ends early, and the next one continues there', async () => {
+  const pager = new Pager(systemClock);
+  const list = { name: 'audit', items: () => [1, 6000, 6000, 2, 3], partsOf: (n: number) => n };
+  const first = await pager.page(list, { limit: 10, offset: 0 });
+  deepEqual(first, { items: [1, 6000, 6000], next: 3 });
+  deepEqual(await pager.page(list, { limit: 10, offset: 3 }), { items: [2, 3], next: null });
+});
+
 test('a walk pauses once in 5,000 items, and a search that is ended closes its list', async t => {
   const defer = t.mock.fn(systemClock.defer);
   const pager = new Pager({ ...systemClock, defer });

@@ -150,7 +150,7 @@ export const serverRoutes = [
     method: 'get',
     path: '/audit',
     summary:
-      'Changes with their values before and after, publishes, sign-ins and traces, the newest first.',
+      'Changes with their values before and after, publishes, sign-ins and traces, the newest first. A page ends early after 10,000 changes.',
     scope: 'read',
     query: z.strictObject({
       ...pageQuery,
@@ -191,7 +191,10 @@ export const serverRoutes = [
     async run({ query }, { clock }, { auditLog, pager }) {
       const all = await auditLog.entries();
       const entries = query.search ? await searchAudit(all, query.search, clock) : all;
-      return pager.page({ name: 'audit', items: () => entries }, query);
+      return pager.page(
+        { name: 'audit', items: () => entries, partsOf: one => one.changes?.length ?? 0 },
+        query,
+      );
     },
   }),
 ];

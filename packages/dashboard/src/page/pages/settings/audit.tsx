@@ -47,8 +47,8 @@ export function Audit() {
       </Listed>
       {log.data?.next && (
         <p class="quiet">
-          These are the newest {counted(entriesMax, 'entry', 'entries')}. The search also finds
-          older ones.
+          These are the newest {counted(log.data.items.length, 'entry', 'entries')}. The search also
+          finds older ones.
         </p>
       )}
     </>
