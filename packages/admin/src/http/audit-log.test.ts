@@ -67,6 +67,18 @@ test('an entry that finds the disk full is stored with the next one', async () =
   );
 });
 
+test('entries that have waited for the disk are stored in small chunks', async () => {
+  const disk = new Disk();
+  const log = logOn(disk);
+  const details = { text: 'x'.repeat(200_000) };
+  await Promise.all([...'abcde'].map(path => log.add({ ...entry(path), details }, true)));
+  deepEqual(
+    disk.streams.get('audit')!.map(({ first, count }) => `${first}+${count}`),
+    ['1+2', '3+2', '5+1'],
+  );
+  equal((await logOn(disk).entries()).map(({ path }) => path).join(''), 'edcba');
+});
+
 test('a long list of changes continues in further entries', async () => {
   const log = logOn(new Disk());
   const changes = Array.from({ length: 10_000 }, (_, at) => ({

@@ -14,6 +14,8 @@ export interface ShelvedEntry {
 
 const entriesMax = 10_000;
 const fileBytes = 1024 * 1024;
+/** A chunk ends with the entry that brings it to this size, because it is encoded in one piece. */
+const chunkBytesMax = 256 * 1024;
 
 export class AuditShelf {
   /** The oldest first. */
@@ -69,8 +71,14 @@ export class AuditShelf {
     const stream = this.#stream;
     const count = Math.min(this.#unstored, this.entries.length);
     if (stream === null || count === 0) return;
-    const taken = this.#unstored;
-    const rows = this.entries.slice(-count).map(({ number, entry }) => ({ number, ...entry }));
+    const rows: object[] = [];
+    let chunkBytes = 0;
+    for (const { number, entry, bytes } of this.entries.slice(-count)) {
+      if (chunkBytes >= chunkBytesMax) break;
+      chunkBytes += bytes;
+      rows.push({ number, ...entry });
+    }
+    const taken = this.#unstored - count + rows.length;
     const last = stream.chunks.at(-1);
     const first = Math.max(
       last === undefined ? 0 : last.first + last.count,
@@ -78,8 +86,9 @@ export class AuditShelf {
     );
     // Trimming comes first, because it may make the room for the new chunk.
     await stream.trim(first + count - 1 - this.entries.length);
-    await stream.append(first, count, Buffer.from(JSON.stringify(rows)));
+    await stream.append(first, rows.length, Buffer.from(JSON.stringify(rows)));
     this.#unstored -= taken;
+    if (rows.length < count) await this.store();
   }
 
   #push(one: ShelvedEntry): void {
