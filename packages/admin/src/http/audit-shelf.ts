@@ -14,7 +14,7 @@ export interface ShelvedEntry {
 
 const entriesMax = 10_000;
 const fileBytes = 1024 * 1024;
-/** A chunk ends with the entry that brings it to this size, because it is encoded in one piece. */
+/** Encoding a chunk holds up all clients, so it ends with the entry that brings it to this size. */
 const chunkBytesMax = 256 * 1024;
 
 export class AuditShelf {

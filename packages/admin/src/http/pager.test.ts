@@ -1,7 +1,8 @@
 import { deepEqual } from 'node:assert/strict';
 import { test } from 'node:test';
 import { systemClock } from '@godwit/runtime';
-import { Pager } from './pager.ts';
+import { Fixture } from '@godwit/testkit/fixture';
+import { type Page, Pager } from './pager.ts';
 
 test('searches pause after a costly item, and a fifth search ends the oldest', async () => {
   const pager = new Pager(systemClock);
@@ -17,10 +18,24 @@ test('searches pause after a costly item, and a fifth search ends the oldest', a
 
 test('a page of large items ends early, and the next one continues there', async () => {
   const pager = new Pager(systemClock);
-  const list = { name: 'audit', items: () => [1, 6000, 6000, 2, 3], partsOf: (n: number) => n };
+  const list = { name: 'audit', items: () => [1, 6000, 6000, 2, 3], weightOf: (n: number) => n };
   const first = await pager.page(list, { limit: 10, offset: 0 });
   deepEqual(first, { items: [1, 6000, 6000], next: 3 });
   deepEqual(await pager.page(list, { limit: 10, offset: 3 }), { items: [2, 3], next: null });
+});
+
+test('a page by cursor ends where the page by offset ends, also after a large first item', async t => {
+  const pager = new Pager(systemClock);
+  new Fixture(t).defer(() => pager.close());
+  const weights = [10_000, 6000, 6000, 12_000, 2, 3];
+  const list = { name: 'audit', items: () => weights, weightOf: (n: number) => n };
+  const pages = [];
+  for (let cursor: string | null | undefined = 'start'; cursor;) {
+    const page: Page<number> = await pager.page(list, { limit: 10, offset: 0, cursor });
+    pages.push(page.items);
+    cursor = page.cursor;
+  }
+  deepEqual(pages, [[10_000], [6000, 6000], [12_000], [2, 3]]);
 });
 
 test('a walk pauses once in 5,000 items, and a search that is ended closes its list', async t => {

@@ -12,8 +12,8 @@ const cursorsMax = 64;
 /** Upper bound on searches that run at once; one more ends the oldest. */
 const searchesMax = 4;
 const cursorLifeMs = 300_000;
-/** A page ends with the item that brings it to this many parts. */
-const partsMax = 10_000;
+/** A page ends with the item that brings it to this weight. */
+const weightMax = 10_000;
 
 export interface PageQuery {
   readonly limit: number;
@@ -30,8 +30,8 @@ export interface List<T> {
   isWanted?(item: T): boolean;
   /** The extra work of testing an item, counted in usual items. */
   readonly costOf?: ((item: T) => number) | undefined;
-  /** The parts of an item, for a list whose items can be large. */
-  partsOf?(item: T): number;
+  /** For a list whose items can be large: the number of things that an item holds. */
+  weightOf?(item: T): number;
   /** The walk is a search, which newer searches may end. */
   readonly isSearch?: boolean;
   /** Counts the items; called once for each walk, before `items`. */
@@ -82,7 +82,8 @@ export class Pager {
     const walk = isNew ? await newWalk(list, key, offset) : this.#resume<T>(cursor, key);
     const items = walk.ahead;
     let toSkip = isNew ? offset : 0;
-    let parts = 0;
+    let weight = items.length === 0 ? 0 : (list.weightOf?.(items[0]) ?? 0);
+    if (weight >= weightMax) limit = 1;
     const number = ++this.#lastNumber;
     for (let work = 1; items.length <= limit; work += 1) {
       if (work >= itemsAtOnce) {
@@ -95,9 +96,9 @@ export class Pager {
       if (value === null || list.isWanted?.(value) === false) continue;
       if (toSkip > 0) toSkip -= 1;
       else {
-        parts += list.partsOf?.(value) ?? 0;
+        weight += list.weightOf?.(value) ?? 0;
         items.push(value);
-        if (parts >= partsMax) limit = Math.min(limit, items.length);
+        if (weight >= weightMax) limit = Math.min(limit, items.length);
       }
     }
     const ahead = items.splice(limit);

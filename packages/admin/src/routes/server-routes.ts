@@ -192,7 +192,7 @@ export const serverRoutes = [
       const all = await auditLog.entries();
       const entries = query.search ? await searchAudit(all, query.search, clock) : all;
       return pager.page(
-        { name: 'audit', items: () => entries, partsOf: one => one.changes?.length ?? 0 },
+        { name: 'audit', items: () => entries, weightOf: one => one.changes?.length ?? 0 },
         query,
       );
     },
