@@ -10,8 +10,8 @@ export interface UserList {
   readonly name: string;
   /** The users may have rules and attributes, and may be disabled. */
   readonly hasRights?: boolean;
-  /** The users' names, if they come from a file. */
-  names?(): Iterable<string>;
+  /** The users of a file. A reload replaces this map, and never changes it. */
+  readonly byName?: ReadonlyMap<string, User>;
   find(username: string): User | undefined;
   /**
    * Returns a function that gives the user as it is now, and the same object until the user changes.
@@ -47,8 +47,8 @@ export class PasswordFile implements UserList {
     this.#decoys = [];
   }
 
-  names(): Iterable<string> {
-    return this.#users.keys();
+  get byName(): ReadonlyMap<string, User> {
+    return this.#users;
   }
 
   find(username: string): User | undefined {

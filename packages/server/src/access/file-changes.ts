@@ -3,16 +3,15 @@ import type { AuditChange } from '@godwit/admin';
 import type { AclRule } from '@godwit/auth';
 import { systemClock } from '@godwit/runtime';
 import { inTurns, type Steps } from '@godwit/runtime/internal';
+import type { FileUsers } from './logins/authenticator-set.ts';
 import type { Security } from './security.ts';
-
-type Hashes = ReturnType<Security['fileHashes']>;
 
 /** Remembers the users and rules of the files. @returns a function that lists the changes since */
 export function watchFiles(security: Security): () => Promise<AuditChange[]> {
-  const users = security.fileHashes();
+  const users = security.fileUsers();
   const rules = security.fileRules();
   return async () => {
-    const [usersNow, rulesNow] = [security.fileHashes(), security.fileRules()];
+    const [usersNow, rulesNow] = [security.fileUsers(), security.fileRules()];
     return [
       ...(await inTurns(systemClock, userChanges(users, usersNow))),
       ...(await inTurns(systemClock, ruleChanges(rules, rulesNow))),
@@ -20,16 +19,16 @@ export function watchFiles(security: Security): () => Promise<AuditChange[]> {
   };
 }
 
-function* userChanges(before: Hashes, after: Hashes): Steps<AuditChange[]> {
+function* userChanges(before: FileUsers, after: FileUsers): Steps<AuditChange[]> {
   const changes: AuditChange[] = [];
   for (const file of new Set([...before.keys(), ...after.keys()])) {
-    const [old, now] = [before, after].map(all => all.get(file) ?? new Map<string, string>());
+    const [old, now] = [before, after].map(all => all.get(file) ?? new Map<string, never>());
     for (const name of Iterator.concat(
       old.keys(),
       now.keys().filter(one => !old.has(one)),
     )) {
       yield;
-      if (old.get(name) === now.get(name)) continue;
+      if (old.get(name)?.hash === now.get(name)?.hash) continue;
       const shown = now.has(name) ? { file, hasNewPassword: true } : null;
       changes.push({ kind: 'users', name, before: old.has(name) ? { file } : null, after: shown });
     }

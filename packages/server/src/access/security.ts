@@ -37,7 +37,7 @@ import type { AuthConfig, AuthenticatorConfig, Config, ListenerConfig } from '..
 import { doubtsAbout, UnusableFileError, withParsedFiles } from '../config/files/security-files.ts';
 import type { Access } from '../config/live-keys.ts';
 import { AccessRules } from './access-rules.ts';
-import { AuthenticatorSet, type Opened } from './logins/authenticator-set.ts';
+import { AuthenticatorSet, type FileUsers, type Opened } from './logins/authenticator-set.ts';
 import { FollowedLogin } from './logins/followed-login.ts';
 import {
   allowsAnonymous,
@@ -314,9 +314,9 @@ export class Security {
     return this.#authenticators.passwordFiles;
   }
 
-  /** A copy of the password hashes of the files, by file and user name. */
-  fileHashes(): ReadonlyMap<string, ReadonlyMap<string, string>> {
-    return this.#authenticators.fileHashes();
+  /** The users of the password files as they are now, by file and name. */
+  fileUsers(): FileUsers {
+    return this.#authenticators.fileUsers();
   }
 
   /** The rules of all files. */

@@ -14,6 +14,8 @@ import type { AuthConfig, AuthenticatorConfig } from '../../config/config.ts';
 import { digestOfFiles } from '../../reload/file-watch.ts';
 import { openAuthenticator } from './open-authenticator.ts';
 
+export type FileUsers = ReadonlyMap<string, ReadonlyMap<string, { readonly hash: string }>>;
+
 /** An authenticator with the settings that it was opened from. */
 export interface Opened {
   readonly config: AuthenticatorConfig;
@@ -104,22 +106,19 @@ export class AuthenticatorSet {
       const { users } = authenticator;
       const sharesListener = listeners?.some(name => storeAt?.includes(name) ?? true) ?? true;
       const has = (name: string): boolean => users.find(name) !== undefined;
-      return [{ file, sharesListener, has, names: () => users.names!() }];
+      return [{ file, sharesListener, has, names: () => users.byName!.keys() }];
     });
   }
 
-  /** A copy of the password hashes of the files, by file and user name. */
-  fileHashes(): ReadonlyMap<string, ReadonlyMap<string, string>> {
-    const files = new Map<string, ReadonlyMap<string, string>>();
-    for (const { config, authenticator } of this.opened) {
-      if (config.file === undefined || !(authenticator instanceof PasswordAuthenticator)) continue;
-      const { users } = authenticator;
-      files.set(
-        config.file,
-        new Map(Array.from(users.names!(), one => [one, users.find(one)!.hash])),
-      );
-    }
-    return files;
+  /** The users of the password files as they are now, by file and name. */
+  fileUsers(): FileUsers {
+    return new Map(
+      this.opened.flatMap(({ config: { file }, authenticator }) =>
+        file !== undefined && authenticator instanceof PasswordAuthenticator
+          ? [[file, authenticator.users.byName!] as const]
+          : [],
+      ),
+    );
   }
 
   /** The files that the authenticators read. */
