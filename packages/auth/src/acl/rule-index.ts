@@ -34,7 +34,7 @@ type RuleOrigin = (typeof RuleOrigin)[keyof typeof RuleOrigin];
 
 /** More than the rules of any one list. */
 const ranksPerOrigin = 2 ** 24;
-/** A file's rules are indexed, and put into trees, for the first client that needs them, but only this many at once. */
+/** Upper bound on the rules for one name that a login has to index. A file's further rules are indexed when it is read. */
 const onDemandMax = 100;
 
 /** Rules with the same conditions that either all allow or all deny. */
@@ -120,7 +120,7 @@ export class RuleIndex {
   readonly #attributeNames = new Set<string>();
   readonly #prefixLengths = new Set<number>();
   #fileRules: readonly AclRule[] = [];
-  /** By the key of `#groups`, the places of those `#fileRules` that are in no group yet. */
+  /** The rules that wait for their first client, as indexes into `#fileRules`, by a key such as `user ada`. */
   readonly #unindexed = new Map<string, number[]>();
 
   constructor(rules: readonly AclRule[] = [], origin: RuleOrigin = RuleOrigin.ruleSet) {
