@@ -137,7 +137,7 @@ suite('a migrated Mosquitto', {
       const expected = await outcomes(urls);
       await mosquitto.stop();
       ok(name.endsWith('nothing else') || expected.some(line => line.includes('home/')));
-      const { toml, closed } = mapMosquittoConf(
+      const { toml, closed } = await mapMosquittoConf(
         await readMosquittoConf(path),
         join(folder, `data-${ports[0]}`),
         {},
@@ -157,6 +157,6 @@ suite('a migrated Mosquitto', {
     ok(parseUsers('pwfile', example('pwfile')).size > 0);
     ok(parseMosquittoAcl('aclfile', example('aclfile')).rules.some(({ user }) => user));
     const conf = await readMosquittoConf('/etc/mosquitto/mosquitto.conf');
-    deepEqual(mapMosquittoConf(conf, folder, {}).closed, []);
+    deepEqual((await mapMosquittoConf(conf, folder, {})).closed, []);
   });
 });

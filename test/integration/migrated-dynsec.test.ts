@@ -130,7 +130,7 @@ test('no right gets wider, and each narrower one is reported', { skip }, async t
     await using mosquitto = await mosquittoWith(site, dynsecCommands(seed));
     const theirs = await allRights(site, mosquitto.url);
     const conf = await readMosquittoConf(join(site.folder, 'mosquitto.conf'));
-    const { toml, dynsecFile: dynsec } = mapMosquittoConf(conf, site.dataDir, {});
+    const { toml, dynsecFile: dynsec } = await mapMosquittoConf(conf, site.dataDir, {});
     const report = await migrateMosquitto({ dynsec, dataDir: site.dataDir, replace: false });
     const server = await site.startWith(site.write('godwit.toml', toml), ['listeners.0.port=0']);
     for (const [user, ours] of await allRights(site, server.urls[0])) {

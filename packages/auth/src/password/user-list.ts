@@ -1,9 +1,11 @@
 /** Looks up users by name, in a password file or a store. */
 
 import { readFile } from 'node:fs/promises';
+import { Serializer, systemClock } from '@godwit/runtime';
+import { inTurns } from '@godwit/runtime/internal';
 import { decodeText } from '@godwit/runtime/text-file';
 import { decoyOf } from '../chain/decoy.ts';
-import { parseUsers, type User } from './user-file.ts';
+import { type User, userParser } from './user-file.ts';
 
 export interface UserList {
   /** The name in logs, such as `password /etc/godwit/users`. */
@@ -36,6 +38,8 @@ export class PasswordFile implements UserList {
   /** Whether the next read skips invalid lines. */
   skipsInvalid: boolean;
   readonly #file: string;
+  /** Keeps a long parse from ending after that of a newer text. */
+  readonly #reads = new Serializer();
   #users: ReadonlyMap<string, User>;
   #decoys: readonly User[];
 
@@ -59,9 +63,12 @@ export class PasswordFile implements UserList {
     return decoyOf(this.#decoys, username);
   }
 
-  async reload(): Promise<void> {
-    const text = decodeText(await readFile(this.#file));
-    this.#users = parseUsers(this.#file, text, this.skipsInvalid ? () => {} : undefined);
-    this.#decoys = this.#users.values().take(decoysMax).toArray();
+  reload(): Promise<void> {
+    return this.#reads.run(async () => {
+      const text = decodeText(await readFile(this.#file));
+      const steps = userParser.steps(this.#file, text, this.skipsInvalid ? () => {} : undefined);
+      this.#users = await inTurns(systemClock, steps);
+      this.#decoys = this.#users.values().take(decoysMax).toArray();
+    });
   }
 }

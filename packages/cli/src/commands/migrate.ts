@@ -79,7 +79,7 @@ async function migrate(values: Values): Promise<number> {
   const lines = paths === null ? [] : await readMosquittoConf(conf!, path => paths.locate(path));
   const parsed = parseMosquittoConf(lines);
   const db = values.db ?? (await mountedDatabase(parsed, paths, dataDir));
-  const mapped = mapMosquittoConf(
+  const mapped = await mapMosquittoConf(
     lines,
     resolve(dataDir),
     {

@@ -44,7 +44,7 @@ export async function takeOverMosquitto(
 ): Promise<number | undefined> {
   const { folder, configFile, dataDir, login } = plan;
   const conf = await withCopies(await readMosquittoConf(plan.mosquittoConf), plan, user, rollback);
-  const mapped = mapMosquittoConf(conf, dataDir, {}, folder);
+  const mapped = await mapMosquittoConf(conf, dataDir, {}, folder);
   const { unmapped, closed = [], bridgeNotes = [], secrets = [], accessNotes = [] } = mapped;
   if (closed.length > 0) {
     const advice = '"godwit migrate mosquitto" converts the rest, for you to complete by hand';

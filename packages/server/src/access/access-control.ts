@@ -144,8 +144,8 @@ export class AccessControl {
   }
 
   /** Warns of the lines of Mosquitto's files that are skipped, or may be misunderstood. */
-  warnOfDoubts(): void {
-    for (const line of this.#security?.doubts().slice(0, doubtsLoggedMax) ?? []) {
+  async warnOfDoubts(): Promise<void> {
+    for (const line of (await this.#security?.doubts())?.slice(0, doubtsLoggedMax) ?? []) {
       this.#front.log.warn('check this line of a Mosquitto file', { line });
     }
   }
@@ -275,8 +275,6 @@ export class AccessControl {
     const changesOf =
       security && this.onFileChanges && (await import('./file-changes.ts')).watchFiles(security);
     const errors = (await security?.reload()) ?? [];
-    this.warnOfDoubts();
-    if (changesOf) this.onFileChanges?.(await changesOf());
     for (const error of errors) log.error('users or rules stay as they were', { error });
     if (errors.length === 0 || this.#isClosed) faults.delete(this.#faultKey);
     else
@@ -285,6 +283,8 @@ export class AccessControl {
         `a user or rule file is unusable, so users or rules stay as they were: ${errors.join('; ')}`,
       );
     const disconnected = await this.#broker().reauthorize();
+    await this.warnOfDoubts();
+    if (changesOf) this.onFileChanges?.(await changesOf());
     if ((this.#security !== null && errors.length === 0) || disconnected > 0) {
       log.info('users and rules were read again', { disconnected });
     }

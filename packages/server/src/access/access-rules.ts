@@ -26,29 +26,34 @@ export class AccessRules {
   #ruleSets = new RuleIndex();
   #listenerRules: ListenerRules = new Map();
 
-  constructor(acl: AclConfig, onRefusal: (refusal: AclRefusal) => void, ...trust: Trust) {
+  constructor(
+    acl: AclConfig,
+    fileRules: Acl | null,
+    onRefusal: (refusal: AclRefusal) => void,
+    ...trust: Trust
+  ) {
     this.#trust = trust;
     this.#acl = acl;
     this.#onRefusal = onRefusal;
-    this.#fileRules = readAcl(acl);
+    this.#fileRules = fileRules;
     this.authorizer = new Authorizer(this.#fileRules, onRefusal, ...trust);
   }
 
-  /** Reads the rules of the listeners that have their own. {@link use} puts them in force. */
-  readListeners(listeners: readonly ListenerConfig[]): ListenerRules {
-    const withRules = listeners.filter(one => one.aclFile ?? one.mosquittoAclFile);
-    return new Map(
-      withRules.map(one => [
-        one,
-        new Authorizer(readAcl(aclOf(one)), this.#onRefusal, ...this.#trust),
-      ]),
-    );
-  }
-
-  /** @throws Error if the file of `acl` is unusable; then all rules stay */
-  use(acl: AclConfig, listenerRules: ListenerRules): void {
-    if (!isDeepStrictEqual(acl, this.#acl)) this.#read(acl, readAcl(acl));
-    this.#listenerRules = listenerRules;
+  /**
+   * Reads the rules of another configuration. @returns the function that puts them in force
+   * @throws Error if a file is unusable
+   */
+  async read(acl: AclConfig, listeners: readonly ListenerConfig[]): Promise<() => void> {
+    const listenerRules = new Map<ListenerConfig, Authorizer>();
+    for (const one of listeners.filter(one => one.aclFile ?? one.mosquittoAclFile)) {
+      const rules = await readAcl(aclOf(one));
+      listenerRules.set(one, new Authorizer(rules, this.#onRefusal, ...this.#trust));
+    }
+    const fileRules = isDeepStrictEqual(acl, this.#acl) ? undefined : await readAcl(acl);
+    return () => {
+      if (fileRules !== undefined) this.#use(acl, fileRules);
+      this.#listenerRules = listenerRules;
+    };
   }
 
   useRuleSets(index: RuleIndex): void {
@@ -86,14 +91,21 @@ export class AccessRules {
     );
   }
 
-  /** Yields a function for each file of rules, which reads that file again or throws. */
-  *reloads(auth: AuthConfig): Generator<() => void> {
-    yield () => this.#read(this.#acl, checkedAcl(this.#acl, auth));
+  /** For each file of rules, a function that does for it what {@link read} does. */
+  *rereads(auth: AuthConfig): Generator<() => Promise<() => void>> {
+    const acl = this.#acl;
+    yield async () => {
+      const rules = await checkedAcl(acl, auth);
+      return () => {
+        // Another configuration may have come into force during the parse.
+        if (acl === this.#acl) this.#use(acl, rules);
+      };
+    };
     for (const [listener, authorizer] of this.#listenerRules)
-      yield () => authorizer.replace(checkedAcl(aclOf(listener), auth));
+      yield () => checkedAcl(aclOf(listener), auth).then(rules => () => authorizer.replace(rules));
   }
 
-  #read(acl: AclConfig, fileRules: Acl | null): void {
+  #use(acl: AclConfig, fileRules: Acl | null): void {
     this.#fileRules = fileRules;
     this.#acl = acl;
     this.useRuleSets(this.#ruleSets);

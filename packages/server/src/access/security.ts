@@ -5,6 +5,7 @@
 
 import type { PasswordFileUsers } from '@godwit/admin';
 import {
+  type Acl,
   type AclRefusal,
   type AclRule,
   type AuthenticatorChain,
@@ -34,7 +35,7 @@ import { filledMountPoint } from '@godwit/broker/internal';
 import { ReasonCode } from '@godwit/protocol';
 import { isThenable, systemClock } from '@godwit/runtime';
 import type { AuthConfig, AuthenticatorConfig, Config, ListenerConfig } from '../config/config.ts';
-import { doubtsAbout, UnusableFileError, withParsedFiles } from '../config/files/security-files.ts';
+import { doubtsAbout, readAcl, UnusableFileError } from '../config/files/security-files.ts';
 import type { Access } from '../config/live-keys.ts';
 import { AccessRules } from './access-rules.ts';
 import { AuthenticatorSet, type FileUsers, type Opened } from './logins/authenticator-set.ts';
@@ -88,15 +89,16 @@ export class Security {
 
   /** @throws Error when something that the configuration names cannot be used */
   static async open(config: Config): Promise<Security> {
-    const security = new Security(config);
+    const security = new Security(config, await readAcl(config.acl));
     await security.use(config);
     return security;
   }
 
-  private constructor({ auth, acl, attributes }: Config) {
+  private constructor({ auth, acl, attributes }: Config, fileRules: Acl | null) {
     this.rechecks = new Rechecks(attributes, systemClock);
     this.#rules = new AccessRules(
       acl,
+      fileRules,
       refusal => {
         if (refusal.action !== 'receive') this.refusedClients.add(refusal.client);
         this.onRefusal?.(refusal);
@@ -121,19 +123,15 @@ export class Security {
    *
    * @throws Error when one cannot be used; then all stay
    */
-  use(access: Access): Promise<void> {
-    return withParsedFiles(access, () => this.#use(access));
-  }
-
-  async #use(access: Access): Promise<void> {
+  async use(access: Access): Promise<void> {
     const { listeners = this.#access.listeners ?? [] } = access;
     checkNames(listeners, this.listeners);
     const opened = await Promise.all(
       access.authenticators.map(one => this.#open(one, access.remotes?.[one.remote ?? ''])),
     );
-    const listenerRules = this.#rules.readListeners(listeners);
+    const useRules = await this.#rules.read(access.acl, listeners);
     await this.#readUsers(access);
-    this.#rules.use(access.acl, listenerRules);
+    useRules();
     this.#access = { ...access, listeners };
     this.#auth = access.auth ?? this.#auth;
     this.tenants = new UserTenants(this.#access, this.#attributes);
@@ -325,15 +323,16 @@ export class Security {
   }
 
   /** One sentence for each line of a Mosquitto file that is skipped, or may be misunderstood. */
-  doubts(): string[] {
+  async doubts(): Promise<string[]> {
     const { acl, authenticators, listeners = [] } = this.#access;
     const ruleFiles = [acl.mosquittoFile, ...listeners.map(one => one.mosquittoAclFile)];
-    return [
-      ...authenticators.flatMap(one =>
+    const lists = await Promise.all([
+      ...authenticators.map(one =>
         one.skipInvalidLines ? doubtsAbout('passwords', one.file!) : [],
       ),
-      ...[...new Set(ruleFiles)].flatMap(file => (file ? doubtsAbout('rules', file) : [])),
-    ];
+      ...[...new Set(ruleFiles)].map(file => (file ? doubtsAbout('rules', file) : [])),
+    ]);
+    return lists.flat();
   }
 
   /** Calls `listener` with the users of the store who are added, changed or removed, and awaits it. */
@@ -431,11 +430,7 @@ export class Security {
    * Reloads all files. An unusable file leaves its previous contents in force.
    * @returns the errors of the unusable files
    */
-  reload(): Promise<readonly string[]> {
-    return withParsedFiles(this.#access, () => this.#reloadFiles());
-  }
-
-  async #reloadFiles(): Promise<readonly string[]> {
+  async reload(): Promise<readonly string[]> {
     const faults: string[] = [];
     const attempt = async (read: () => unknown): Promise<void> => {
       try {
@@ -445,6 +440,11 @@ export class Security {
         faults.push(error instanceof UnusableFileError ? `the file ${message}` : message);
       }
     };
+    // The rules are read first, so that new users never have the old rules for long.
+    const changes: (() => void)[] = [];
+    for (const reread of this.#rules.rereads(this.#auth))
+      await attempt(async () => changes.push(await reread()));
+    const ruleFaults = faults.splice(0);
     for (const old of this.#authenticators.opened) {
       await attempt(async () => {
         const fresh = await this.#open(old.config, old.remote);
@@ -452,8 +452,8 @@ export class Security {
         else this.#install(this.#authenticators.opened.map(one => (one === old ? fresh : one)));
       });
     }
-    for (const reload of this.#rules.reloads(this.#auth)) await attempt(reload);
-    return faults;
+    for (const change of changes) change();
+    return [...faults, ...ruleFaults];
   }
 
   #policyOf({ listener }: ClientInfo): Policy {

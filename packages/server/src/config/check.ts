@@ -17,7 +17,6 @@ import { threadsIssues } from './checks/threads-rules.ts';
 import { unboundLoginIssues } from './checks/unbound-logins.ts';
 import type { Config } from './config.ts';
 import { ConfigError, type ConfigIssue } from './config-error.ts';
-import { withParsedFiles } from './files/security-files.ts';
 import { isNetwork } from './is-network.ts';
 import type { Layers } from './layers.ts';
 import { expandHomePaths, pathsIn } from './path-keys.ts';
@@ -39,7 +38,7 @@ export async function checkConfig(layers: Layers, skipsListeners = false): Promi
   faults.push(...escapedPathIssues(layers));
   if (data !== undefined) {
     if (!skipsListeners) faults.push(...listenerIssues(data, layers));
-    faults.push(...(await withParsedFiles(data, () => securityIssues(data, layers))));
+    faults.push(...(await securityIssues(data, layers)));
     if (!skipsListeners) faults.push(...unboundLoginIssues(data, layers));
     faults.push(...clusterIssues(data, layers));
     faults.push(...retainIssues(data, layers));

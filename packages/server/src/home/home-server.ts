@@ -276,7 +276,7 @@ export class HomeServer {
     if (!host.disk?.standby) access.watch();
     if (role.isFirst) {
       warnOfAccess(live.config, this.log);
-      access.warnOfDoubts();
+      await access.warnOfDoubts();
     }
     return this;
   }

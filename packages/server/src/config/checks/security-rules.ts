@@ -53,12 +53,12 @@ const protocols = {
 } as const;
 
 /** @param config already validated by the schema */
-export function securityIssues(config: Config, layers: Layers): ConfigIssue[] {
-  const issues = config.authenticators.flatMap((one, at) =>
-    authenticatorIssues(one, ['authenticators', `${at}`], layers),
-  );
+export async function securityIssues(config: Config, layers: Layers): Promise<ConfigIssue[]> {
+  const issues: ConfigIssue[] = [];
+  for (const [at, one] of config.authenticators.entries())
+    issues.push(...(await authenticatorIssues(one, ['authenticators', `${at}`], layers)));
   issues.push(...storeIssues(config, layers), ...telemetryIssues(config, layers));
-  issues.push(...listenerAccessIssues(config, layers), ...ruleStoreIssues(config, layers));
+  issues.push(...(await listenerAccessIssues(config, layers)), ...ruleStoreIssues(config, layers));
   issues.push(...databaseIssues(config, layers));
   const { file, mosquittoFile } = config.acl;
   if (file !== undefined && mosquittoFile !== undefined) {
@@ -71,15 +71,15 @@ export function securityIssues(config: Config, layers: Layers): ConfigIssue[] {
   const key = file === undefined ? 'mosquittoFile' : 'file';
   return [
     ...issues,
-    ...fileIssues(['acl', key], layers, () => checkedAcl(config.acl, config.auth)),
+    ...(await fileIssues(['acl', key], layers, () => checkedAcl(config.acl, config.auth))),
   ];
 }
 
 /** Checks the names of listeners, the references to them, and their own files of rules. */
-function listenerAccessIssues(
+async function listenerAccessIssues(
   { listeners, authenticators, auth }: Config,
   layers: Layers,
-): ConfigIssue[] {
+): Promise<ConfigIssue[]> {
   const issues: ConfigIssue[] = [];
   const add = (path: readonly string[], message: string): void => {
     issues.push({ place: layers.placeOf(path), message: `${path.join('.')} ${message}` });
@@ -100,7 +100,9 @@ function listenerAccessIssues(
     if (file && mosquittoFile) add(path, 'has aclFile and mosquittoAclFile; expected one');
     const key = mosquittoFile === undefined ? 'aclFile' : 'mosquittoAclFile';
     issues.push(
-      ...fileIssues([...path, key], layers, () => checkedAcl({ file, mosquittoFile }, auth)),
+      ...(await fileIssues([...path, key], layers, () =>
+        checkedAcl({ file, mosquittoFile }, auth),
+      )),
     );
   }
   const overlap = mountPointOverlap(listeners.map(({ mountPoint = '' }) => mountPoint));
@@ -157,11 +159,11 @@ function databaseIssues({ authenticators, remotes }: Config, layers: Layers): Co
   });
 }
 
-function authenticatorIssues(
+async function authenticatorIssues(
   config: AuthenticatorConfig,
   path: readonly string[],
   layers: Layers,
-): ConfigIssue[] {
+): Promise<ConfigIssue[]> {
   const { type } = config;
   const name = path.join('.');
   const given = (Object.keys(config) as Key[]).filter(key => config[key] !== undefined);
@@ -214,13 +216,13 @@ function authenticatorIssues(
     issues.push(at(key, `needs ${config.recheck === false ? 'recheck = true' : needed}`));
   }
   if (issues.length > 0) return issues;
+  for (const key of given) {
+    const read = (): unknown => readers[key]?.(String(config[key]), config);
+    issues.push(...(await fileIssues([...path, key], layers, read)));
+  }
   const omission = omissions[type]?.(config);
-  return [
-    ...given.flatMap(key =>
-      fileIssues([...path, key], layers, () => readers[key]?.(String(config[key]), config)),
-    ),
-    ...(omission ? [{ place: layers.placeOf(path), message: `${name} ${omission}` }] : []),
-  ];
+  if (omission) issues.push({ place: layers.placeOf(path), message: `${name} ${omission}` });
+  return issues;
 }
 
 /** For each type, the check for a key that has no safe default. */
@@ -271,9 +273,13 @@ function quoted(types: readonly string[]): string {
 }
 
 /** Calls `read` and reports its errors as issues of the file configured at `path`. */
-function fileIssues(path: readonly string[], layers: Layers, read: () => unknown): ConfigIssue[] {
+async function fileIssues(
+  path: readonly string[],
+  layers: Layers,
+  read: () => unknown,
+): Promise<ConfigIssue[]> {
   try {
-    read();
+    await read();
     return [];
   } catch (error) {
     if (error instanceof ConfigError) return [...error.issues];

@@ -1,6 +1,7 @@
 /** Reads the authentication and authorization files, at start and on each reload. */
 import { X509Certificate } from 'node:crypto';
-import { Acl, parseMosquittoAcl, parseUsers } from '@godwit/auth';
+import { readFile } from 'node:fs/promises';
+import { Acl, type LineFault } from '@godwit/auth';
 import {
   FileFaultError,
   mosquittoAclParser,
@@ -10,75 +11,31 @@ import {
   userParser,
 } from '@godwit/auth/internal';
 import { systemClock } from '@godwit/runtime';
-import { inTurns, type Steps } from '@godwit/runtime/internal';
-import { readTextFile, trimPem, whyUnreadable } from '@godwit/runtime/text-file';
+import { inTurns } from '@godwit/runtime/internal';
+import { decodeText, readTextFile, trimPem, whyUnreadable } from '@godwit/runtime/text-file';
 import type { AclConfig, AuthConfig } from '../config.ts';
 import { ConfigError } from '../config-error.ts';
-import type { Access } from '../live-keys.ts';
 import { clientIdRuleIssue } from './client-id-rule.ts';
 import { aclOfToml } from './toml-rules.ts';
 
 const aclParser = new SharedParser(aclOfToml);
-/** A file that changes without a pause must not put a reload off for ever. */
-const parsesMax = 5;
 
-/** Parses the files of users and rules in turns, so that `work` can read them without a stall. */
-export async function withParsedFiles<T>(
-  { authenticators, acl, listeners = [] }: Access,
-  work: () => T | Promise<T>,
-): Promise<T> {
-  const rules = [
-    acl,
-    ...listeners.map(one => ({ file: one.aclFile, mosquittoFile: one.mosquittoAclFile })),
-  ];
-  const files = [
-    ...authenticators.map(({ file }) => [file, userParser] as const),
-    ...rules.map(({ file }) => [file, aclParser] as const),
-    ...rules.map(({ mosquittoFile }) => [mosquittoFile, mosquittoAclParser] as const),
-  ];
-  const texts = (): (string | undefined)[] => files.map(([file]) => textIfAny(file));
-  // The parsers hold their results only weakly.
-  const held: unknown[] = [];
-  // A file that has changed meanwhile is parsed again, because `work` would do that in one piece.
-  for (let left = parsesMax; left > 0; left -= 1) {
-    const read = texts();
-    for (const [at, [file, parser]] of files.entries()) {
-      if (read[at] === undefined) continue;
-      const steps: Steps<object> = parser.steps(file!, read[at], () => {});
-      // `work` gets the same error, and reports it.
-      held[at] = await inTurns(systemClock, steps).catch(error => error);
-    }
-    if (texts().every((text, at) => text === read[at])) break;
-  }
-  try {
-    return await work();
-  } finally {
-    held.length = 0;
-  }
-}
-
-function textIfAny(file: string | undefined): string | undefined {
-  try {
-    return file === undefined ? undefined : readTextFile(file);
-  } catch {
-    return undefined;
-  }
-}
-
-/** @throws ConfigError listing the invalid lines; Error if the file is unreadable */
-export function readUsers(file: string, skipsInvalid = false): void {
-  explained(() => parseUsers(file, textOf(file), skipsInvalid ? () => {} : undefined));
+/** @throws ConfigError listing the invalid lines; UnusableFileError */
+export async function readUsers(file: string, skipsInvalid = false): Promise<void> {
+  await parsed(userParser, file, skipsInvalid ? () => {} : undefined);
 }
 
 /**
  * One sentence for each line of a Mosquitto file that is skipped, or that may not mean what its
  * author thinks. Empty for a file that cannot be used at all.
  */
-export function doubtsAbout(kind: 'passwords' | 'rules', file: string): string[] {
+export async function doubtsAbout(kind: 'passwords' | 'rules', file: string): Promise<string[]> {
   const doubts: string[] = [];
-  const parse = kind === 'passwords' ? parseUsers : parseMosquittoAcl;
+  const parser = kind === 'passwords' ? userParser : mosquittoAclParser;
   try {
-    parse(file, textOf(file), ({ line, message }) => doubts.push(`${file}:${line}: ${message}`));
+    await parsed<object>(parser, file, ({ line, message }) =>
+      doubts.push(`${file}:${line}: ${message}`),
+    );
   } catch {
     // Loading the configuration reports that.
   }
@@ -86,20 +43,37 @@ export function doubtsAbout(kind: 'passwords' | 'rules', file: string): string[]
 }
 
 /** The rules; null where there are none. @throws as {@link readUsers} */
-export function readAcl({ file, mosquittoFile, store }: AclConfig): Acl | null {
-  if (mosquittoFile !== undefined) {
-    return explained(() => parseMosquittoAcl(mosquittoFile, textOf(mosquittoFile)));
-  }
-  if (file !== undefined) return aclParser.parse(file, textOf(file));
+export async function readAcl({ file, mosquittoFile, store }: AclConfig): Promise<Acl | null> {
+  if (mosquittoFile !== undefined) return await parsed(mosquittoAclParser, mosquittoFile, () => {});
+  if (file !== undefined) return await parsed(aclParser, file);
   return store ? new Acl({ stages: [[]], source: store === 'users' ? 'store' : undefined }) : null;
 }
 
 /** Like {@link readAcl}. @throws ConfigError also for a rule with `%c` that needs `auth.clientIds` */
-export function checkedAcl(config: AclConfig, auth: AuthConfig): Acl | null {
-  const acl = readAcl(config);
+export async function checkedAcl(config: AclConfig, auth: AuthConfig): Promise<Acl | null> {
+  const acl = await readAcl(config);
   const issue = acl && !config.mosquittoFile && clientIdRuleIssue(acl.rules, auth);
   if (issue) throw new ConfigError([issue]);
   return acl;
+}
+
+/** Reads a file once and parses that text in turns, so that a large file holds up no client. */
+async function parsed<T extends object>(
+  parser: Pick<SharedParser<T>, 'steps'>,
+  file: string,
+  onDoubt?: (doubt: LineFault) => void,
+): Promise<T> {
+  const text = await readFile(file)
+    .then(decodeText)
+    .catch(error => Promise.reject(unreadable(file, error)));
+  try {
+    return await inTurns(systemClock, parser.steps(file, text, onDoubt));
+  } catch (error) {
+    if (!(error instanceof FileFaultError)) throw error;
+    throw new ConfigError(
+      error.faults.map(({ line, message }) => ({ place: `${file}:${line}`, message })),
+    );
+  }
 }
 
 /** A file cannot be read or used. The message is worded to follow a configuration key. */
@@ -110,10 +84,13 @@ export function textOf(file: string): string {
   try {
     return readTextFile(file);
   } catch (error) {
-    throw new UnusableFileError(`is ${JSON.stringify(file)}, which ${whyUnreadable(error)}`, {
-      cause: error,
-    });
+    throw unreadable(file, error);
   }
+}
+
+function unreadable(file: string, cause: unknown): UnusableFileError {
+  const message = `is ${JSON.stringify(file)}, which ${whyUnreadable(cause)}`;
+  return new UnusableFileError(message, { cause });
 }
 
 /** Reads CA certificates in PEM. @throws as {@link textOf} */
@@ -139,17 +116,5 @@ export function checkJwtKey(kind: 'secret' | 'public', file: string): void {
     else publicKey(file, text);
   } catch (error) {
     throw new Error(`cannot be used: ${(error as Error).message}`);
-  }
-}
-
-function explained<T>(read: () => T): T {
-  try {
-    return read();
-  } catch (error) {
-    if (!(error instanceof FileFaultError)) throw error;
-    const { file, faults } = error;
-    throw new ConfigError(
-      faults.map(({ line, message }) => ({ place: `${file}:${line}`, message })),
-    );
   }
 }

@@ -52,7 +52,7 @@ export async function liveConf(
   // The name is the same at each start, so that a killed broker's folder is cleared and used again.
   const dataDir =
     lasting ?? join(tmpdir(), `godwit-${shortDigest(process.geteuid?.(), resolve(file))}`);
-  const converted = convertConf(parsed, { dataDir, keepsData, secretsFolder: null });
+  const converted = await convertConf(parsed, { dataDir, keepsData, secretsFolder: null });
   const { tables, closed, dynsecFile: dynsec } = converted;
   if (!converted.hasListener)
     throw new ConfigError(closed.map(message => ({ place: file, message })));

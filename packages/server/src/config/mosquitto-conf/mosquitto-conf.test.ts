@@ -6,19 +6,19 @@ import { type MappedConf, mapMosquittoConf, type SecurityFiles } from './mosquit
 import { parseMosquittoConf } from './parse-conf.ts';
 import { confLines } from './read-conf.ts';
 
-const map = (text: string, files: SecurityFiles = {}): MappedConf =>
+const map = (text: string, files: SecurityFiles = {}): Promise<MappedConf> =>
   mapMosquittoConf(confLines('a.conf', text), '/data', files);
 
-function mapped(...lines: readonly string[]): { [key: string]: unknown } {
-  const { toml } = map(lines.join('\n'));
+async function mapped(...lines: readonly string[]): Promise<{ [key: string]: unknown }> {
+  const { toml } = await map(lines.join('\n'));
   const value = parse(toml);
   assert.deepEqual(readConfig(value).issues, []);
   return structuredClone(value);
 }
 
 suite('mapMosquittoConf', () => {
-  test('an empty file gives the defaults of Mosquitto', () => {
-    assert.deepEqual(mapped('', '# nothing'), {
+  test('an empty file gives the defaults of Mosquitto', async () => {
+    assert.deepEqual(await mapped('', '# nothing'), {
       listeners: [{ type: 'mqtt', host: 'localhost', port: 1883 }],
       auth: { allowAnonymous: 'loopback' },
       acl: { store: 'users', missingRight: 'refuse', unrestrictedAnonymous: true },
@@ -28,7 +28,7 @@ suite('mapMosquittoConf', () => {
     });
   });
 
-  test('presence is on only where no anonymous client could read it', () => {
+  test('presence is on only where no anonymous client could read it', async () => {
     const lines = [
       '',
       'allow_anonymous true',
@@ -36,23 +36,26 @@ suite('mapMosquittoConf', () => {
       'retain_available false',
     ];
     assert.deepEqual(
-      lines.map(line => 'presence' in mapped('listener 1', line)),
+      await Array.fromAsync(lines, async line => 'presence' in (await mapped('listener 1', line))),
       [true, false, true, false],
     );
   });
 
-  test('persistence false leaves out the data directory, or else is listed', () => {
+  test('persistence false leaves out the data directory, or else is listed', async () => {
     const lines = confLines('a.conf', 'persistence false');
-    assert.doesNotMatch(mapMosquittoConf(lines, '/data', {}, '/', true).toml, /stor|persistence/);
-    assert.deepEqual(mapMosquittoConf(lines, '/data', {}).unmapped, lines);
+    assert.doesNotMatch(
+      (await mapMosquittoConf(lines, '/data', {}, '/', true)).toml,
+      /stor|persistence/,
+    );
+    assert.deepEqual((await mapMosquittoConf(lines, '/data', {})).unmapped, lines);
   });
 
-  test('memory_limit sets no budget, and a comment names the key for one', () => {
-    assert.equal(mapped('memory_limit 50000000').limits, undefined);
-    assert.match(map('memory_limit 50000000').toml, /^#.* limits\.memoryBudgetBytes /m);
+  test('memory_limit sets no budget, and a comment names the key for one', async () => {
+    assert.equal((await mapped('memory_limit 50000000')).limits, undefined);
+    assert.match((await map('memory_limit 50000000')).toml, /^#.* limits\.memoryBudgetBytes /m);
   });
 
-  test('the password and ACL plugins of Mosquitto 2.1 are taken for their files', () => {
+  test('the password and ACL plugins of Mosquitto 2.1 are taken for their files', async () => {
     const listeners = ['listener 1 127.0.0.1', 'listener 2 127.0.0.1'];
     const plugins = (load: (kind: string) => string): string[] =>
       ['password', 'acl'].flatMap(kind => [
@@ -60,20 +63,20 @@ suite('mapMosquittoConf', () => {
         `plugin_opt_${kind}_file /${kind}`,
       ]);
     const files = ['password_file /password', 'acl_file /acl'];
-    const forAll = mapped(...files, ...listeners);
+    const forAll = await mapped(...files, ...listeners);
     assert.deepEqual(forAll.acl, { mosquittoFile: '/acl', store: 'users', missingRight: 'refuse' });
     assert.deepEqual(forAll.authenticators, [
       { type: 'password', file: '/password' },
       { type: 'store' },
     ]);
     const each = 'per_listener_settings true';
-    assert.deepEqual(mapped(...plugins(() => 'plugin'), ...listeners), forAll);
-    assert.deepEqual(mapped(each, ...listeners, ...plugins(() => 'global_plugin')), forAll);
-    const forLast = mapped(each, ...listeners, ...files);
+    assert.deepEqual(await mapped(...plugins(() => 'plugin'), ...listeners), forAll);
+    assert.deepEqual(await mapped(each, ...listeners, ...plugins(() => 'global_plugin')), forAll);
+    const forLast = await mapped(each, ...listeners, ...files);
     const uses = ['plugin_use password', 'plugin_use acl'];
-    assert.deepEqual(mapped(each, ...listeners, ...plugins(() => 'plugin')), forLast);
+    assert.deepEqual(await mapped(each, ...listeners, ...plugins(() => 'plugin')), forLast);
     assert.deepEqual(
-      mapped(...plugins(kind => `plugin_load ${kind}`), ...listeners, ...uses),
+      await mapped(...plugins(kind => `plugin_load ${kind}`), ...listeners, ...uses),
       forLast,
     );
     for (const unsafe of [
@@ -81,12 +84,12 @@ suite('mapMosquittoConf', () => {
       [...plugins(() => 'plugin'), 'acl_file /other'],
     ]) {
       const lines = confLines('m.conf', [...unsafe, ...listeners].join('\n'));
-      assert.equal(mapMosquittoConf(lines, '/data', {}).closed?.length, 2);
+      assert.equal((await mapMosquittoConf(lines, '/data', {})).closed?.length, 2);
     }
   });
 
-  test('listeners with what belongs to them', () => {
-    const { listeners } = mapped(
+  test('listeners with what belongs to them', async () => {
+    const { listeners } = await mapped(
       'port 1884',
       'bind_address 127.0.0.1',
       'listener 8883 # devices',
@@ -119,8 +122,8 @@ suite('mapMosquittoConf', () => {
     ]);
   });
 
-  test('bounds, within ours; 0 is no bound there', () => {
-    const { limits, features } = mapped(
+  test('bounds, within ours; 0 is no bound there', async () => {
+    const { limits, features } = await mapped(
       'max_inflight_messages 0',
       'max_queued_messages 5',
       'max_packet_size 10',
@@ -143,31 +146,31 @@ suite('mapMosquittoConf', () => {
     });
   });
 
-  test('the last allow_anonymous counts, and the default with a listener is false', () => {
+  test('the last allow_anonymous counts, and the default with a listener is false', async () => {
     const both = ['listener 1', 'allow_anonymous true', 'listener 2'];
-    assert.deepEqual(mapped(...both, 'allow_anonymous 0').auth, {
+    assert.deepEqual((await mapped(...both, 'allow_anonymous 0')).auth, {
       allowAnonymous: 'never',
     });
-    assert.deepEqual(mapped('allow_anonymous false', ...both).auth, {
+    assert.deepEqual((await mapped('allow_anonymous false', ...both)).auth, {
       allowAnonymous: 'always',
     });
-    assert.deepEqual(mapped('listener 1').auth, {
+    assert.deepEqual((await mapped('listener 1')).auth, {
       allowAnonymous: 'never',
     });
   });
 
-  test('given files replace those that the configuration names', () => {
-    const { toml } = map('password_file /x\nacl_file /y\nlistener 1', {
+  test('given files replace those that the configuration names', async () => {
+    const { toml } = await map('password_file /x\nacl_file /y\nlistener 1', {
       passwordFile: '/p"',
       aclFile: '/a',
     });
     assert.match(toml, /file = "\/p\\""\n/);
     assert.match(toml, /mosquittoFile = "\/a"\n/);
-    assert.match(map('', { passwordFile: '/p' }).toml, /allowAnonymous = "never"/);
+    assert.match((await map('', { passwordFile: '/p' })).toml, /allowAnonymous = "never"/);
   });
 
-  test('settings of Mosquitto 2.1, connection limits and $SYS', () => {
-    const { listeners, limits, sys } = mapped(
+  test('settings of Mosquitto 2.1, connection limits and $SYS', async () => {
+    const { listeners, limits, sys } = await mapped(
       'sys_interval 20',
       'global_max_connections 9',
       'listener 1 ::',
@@ -204,25 +207,27 @@ suite('mapMosquittoConf', () => {
     'enable_proxy_protocol 2',
     'acl_file /a\nacl_file /b',
   ]) {
-    test(`${JSON.stringify(setting)} closes its listener and no other`, () => {
+    test(`${JSON.stringify(setting)} closes its listener and no other`, async () => {
       const lines = ['per_listener_settings true', 'listener 1', setting, 'listener 2 ::1'];
-      assert.deepEqual(mapped(...lines).listeners, [{ type: 'mqtt', host: '::1', port: 2 }]);
-      const { closed, unmapped } = map(lines.join('\n'));
+      assert.deepEqual((await mapped(...lines)).listeners, [
+        { type: 'mqtt', host: '::1', port: 2 },
+      ]);
+      const { closed, unmapped } = await map(lines.join('\n'));
       assert.match(String(closed), /^listener 1 stays closed: a\.conf, line [34]: /);
       assert.ok(unmapped.some(({ line }) => line === 3));
     });
   }
 
-  test('with every listener closed, the configuration does not start', () => {
+  test('with every listener closed, the configuration does not start', async () => {
     for (const text of ['pasword_file /p', 'plugin x.so', 'acl_file /a\nper_listener_settings 1']) {
-      const value = parse(map(`${text}\nlistener 1\nallow_anonymous true`).toml);
+      const value = parse((await map(`${text}\nlistener 1\nallow_anonymous true`)).toml);
       assert.deepEqual(value.listeners, []);
       assert.equal(readConfig(value).config, undefined);
     }
   });
 
-  test('a setting without equivalent becomes a comment, without secrets', () => {
-    const { toml, unmapped } = map(
+  test('a setting without equivalent becomes a comment, without secrets', async () => {
+    const { toml, unmapped } = await map(
       'persistence true\nlog_type \u0007\nmax_packet_size big\npassword hush',
     );
     assert.deepEqual(

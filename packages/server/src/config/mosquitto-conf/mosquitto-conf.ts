@@ -83,13 +83,13 @@ const opensDefault = [
  * @param secretsFolder where the password files of bridges are to be
  * @param mayForget `persistence false` leaves out the data directory, unless something else needs it
  */
-export function mapMosquittoConf(
+export async function mapMosquittoConf(
   conf: readonly ConfLine[],
   dataDir: string,
   files: SecurityFiles,
   secretsFolder: string = dirname(dataDir),
   mayForget: boolean = false,
-): MappedConf {
+): Promise<MappedConf> {
   const parsed = parseMosquittoConf(conf);
   const persistence = parsed.global.find('persistence', 'retained_persistence');
   const isOff = /^(false|0)/.test(persistence?.value ?? '');
@@ -100,7 +100,7 @@ export function mapMosquittoConf(
     hasListener: _,
     bridgeFaults: _faults,
     ...mapped
-  } = convertConf(parsed, options);
+  } = await convertConf(parsed, options);
   const unmapped = [
     ...mapped.unmapped,
     ...(isOff && tables.storage ? [shownLine(persistence!)] : []),
@@ -118,7 +118,10 @@ export function mapMosquittoConf(
   return { ...mapped, unmapped, toml: `${parts.filter(part => part !== '').join('\n\n')}\n` };
 }
 
-export function convertConf(parsed: ParsedConf, options: ConversionOptions): Conversion {
+export async function convertConf(
+  parsed: ParsedConf,
+  options: ConversionOptions,
+): Promise<Conversion> {
   const { dataDir, keepsData, files = {}, secretsFolder } = options;
   const isLive = secretsFolder === null;
   const { global, defaultListener, listeners, bridges } = parsed;
@@ -132,7 +135,7 @@ export function convertConf(parsed: ParsedConf, options: ConversionOptions): Con
     faults: bridgeFaults,
     secrets,
   } = mapBridges(bridges, secretsFolder, queueQos0);
-  const { checked, doubts } = withCheckedFiles(withFiles([...open.values()], files));
+  const { checked, doubts } = await withCheckedFiles(withFiles([...open.values()], files));
   const dynsecFile = open.values().find(one => one.dynsecFile)?.dynsecFile;
   // The records of presence have user names and addresses, which Mosquitto shows to no client.
   const isGuarded = checked.every(one => one.allowAnonymous === 'never' || one.aclFile);
@@ -247,15 +250,15 @@ function withFiles(
 }
 
 /** Mosquitto skips the invalid lines of a password file, so an authenticator with such lines does too. */
-function withCheckedFiles(listeners: readonly MappedListener[]): {
+async function withCheckedFiles(listeners: readonly MappedListener[]): Promise<{
   checked: MappedListener[];
   doubts: string[];
-} {
+}> {
   const doubts = new Set<string>();
-  const checked = listeners.map(one => {
+  const checked = await Array.fromAsync(listeners, async one => {
     const { authenticator, aclFile } = one;
-    const skipped = authenticator?.file ? doubtsAbout('passwords', authenticator.file) : [];
-    for (const line of [...skipped, ...(aclFile ? doubtsAbout('rules', aclFile) : [])])
+    const skipped = authenticator?.file ? await doubtsAbout('passwords', authenticator.file) : [];
+    for (const line of [...skipped, ...(aclFile ? await doubtsAbout('rules', aclFile) : [])])
       doubts.add(line);
     if (skipped.length === 0) return one;
     return { ...one, authenticator: { ...authenticator, skipInvalidLines: true } };
