@@ -6,7 +6,7 @@ metadata:
   labels:
     app.kubernetes.io/name: godwit
     app.kubernetes.io/instance: godwit
-    app.kubernetes.io/version: 0.9.0
+    app.kubernetes.io/version: 0.10.0
     app.kubernetes.io/managed-by: kubectl
 data:
   godwit.toml: |
@@ -21,7 +21,7 @@ metadata:
   labels:
     app.kubernetes.io/name: godwit
     app.kubernetes.io/instance: godwit
-    app.kubernetes.io/version: 0.9.0
+    app.kubernetes.io/version: 0.10.0
     app.kubernetes.io/managed-by: kubectl
   annotations: {}
 spec:
@@ -41,7 +41,7 @@ metadata:
   labels:
     app.kubernetes.io/name: godwit
     app.kubernetes.io/instance: godwit
-    app.kubernetes.io/version: 0.9.0
+    app.kubernetes.io/version: 0.10.0
     app.kubernetes.io/managed-by: kubectl
 spec:
   replicas: 1
@@ -56,7 +56,7 @@ spec:
       labels:
         app.kubernetes.io/name: godwit
         app.kubernetes.io/instance: godwit
-        app.kubernetes.io/version: 0.9.0
+        app.kubernetes.io/version: 0.10.0
         app.kubernetes.io/managed-by: kubectl
       annotations:
         checksum/config: 628bd842e906f114ac997014bf38125a3446e047285a8d35ccc52c9302d740e8
@@ -78,7 +78,7 @@ spec:
       affinity: {}
       containers:
         - name: godwit
-          image: godwit:0.9.0
+          image: godwit:0.10.0
           imagePullPolicy: IfNotPresent
           args:
             - serve
