@@ -264,4 +264,34 @@ export const failedOnce: readonly FailedOnce[] = [
       ...['full-queues', 'paced-windows', 'overflows', 'pauses'],
     ],
   },
+  // A worker that had unsubscribed while the log was full kept its unsent jobs.
+  {
+    seed: 7000547,
+    steps: 200,
+    homes: 1,
+    switches: [
+      ...[
+        'rewrites',
+        'mount-points',
+        'stamps',
+        'streams',
+        'presence',
+        'alarms',
+        'knobs',
+        'workers',
+      ],
+      ...[
+        'meters',
+        'house',
+        'disk-faults',
+        'restarts',
+        'calendar',
+        'reactions',
+        'exports',
+        'changes',
+      ],
+      ...['delayed-syncs', 'stored-rights', 'slow-starts', 'shortages', 'default-policies'],
+      ...['full-queues', 'paced-windows'],
+    ],
+  },
 ];

@@ -22,6 +22,8 @@ export class JobReturns {
   readonly #requeue: Requeue;
   /** The sessions that are returning messages, each with a call that ends its wait for the disk. */
   readonly #busy = new Map<Session, (isStored: boolean) => void>();
+  /** The sessions that have left a group, and may have kept unsent messages because of the disk. */
+  readonly #leavers = new Set<Session>();
 
   constructor(context: GroupContext, requeue: Requeue) {
     this.#context = context;
@@ -30,16 +32,26 @@ export class JobReturns {
 
   /** Call this once a second. */
   tick(sessions: Iterable<Session>): void {
+    const isFull = this.#context.durability?.isFull;
     // A queue sends nothing while it waits for the disk, but only sending can empty a full disk.
-    if (this.#context.durability?.isFull) for (const endWait of this.#busy.values()) endWait(false);
+    if (isFull) for (const endWait of this.#busy.values()) endWait(false);
     for (const session of sessions)
       if (this.#mustReturn(session) && !this.#busy.has(session)) void this.#run(session);
+    for (const session of isFull ? [] : this.#leavers)
+      if (!this.#busy.has(session) && this.#leavers.delete(session)) void this.#returnAll(session);
   }
 
   /** Takes back the unsent messages of a worker that has unsubscribed, however fast it is. */
   async returnUnsent(session: Session): Promise<void> {
-    if (session.queue.length > 0 && this.#mayReturn(session) && !this.#busy.has(session))
-      await this.#run(session, true);
+    if (session.queue.length === 0) return;
+    // Only durable messages can return, so the others need a second attempt.
+    this.#context.durability?.engine.accepts.settle(() => this.#leavers.add(session));
+    if (!this.#busy.has(session)) await this.#returnAll(session);
+  }
+
+  async #returnAll(session: Session): Promise<void> {
+    if (session.queue.length > 0 && this.#mayReturn(session)) await this.#run(session, true);
+    if (this.#context.durability?.isFull) this.#leavers.add(session);
   }
 
   #mayReturn({ clientId }: Session): boolean {

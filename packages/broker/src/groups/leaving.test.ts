@@ -6,7 +6,7 @@ import type { RawClient } from '@godwit/testkit';
 import { writeSubscription } from '../format/session-record.ts';
 import { formerFilterOf } from '../routing/former-filter.ts';
 import { numbers, published } from '../testing/mesh-clients.ts';
-import { arrivedAt, subscribe } from '../testing/test-broker.ts';
+import { arrivedAt, publishOf, subscribe } from '../testing/test-broker.ts';
 import { jobsFilter, sorted, Workshop } from '../testing/workshop.ts';
 
 const unsubscribe: Packet = { type: PacketType.unsubscribe, packetId: 1, filters: [jobsFilter] };
@@ -83,6 +83,33 @@ for (const disk of ['automatic', 'none'] as const)
         await assertForgotten(shop);
       });
     });
+
+for (const obstacle of ['stalls', 'stalls and then is full', 'fills during their return'])
+  test(`the unsent jobs of a worker that has left reach the other member, if the disk ${obstacle}`, async () => {
+    const shop = await Workshop.open();
+    const { clock, engines } = shop.world;
+    const engine = engines.get('a')!;
+    const leaving = await shop.worker('leaving', 'a');
+    (await shop.worker('other', 'a')).stream.destroy();
+    await clock.advance(1000);
+    engine.isAutomatic = false;
+    for (const packetId of [1, 2])
+      shop.boss.send(publishOf('jobs/any', `${packetId}`, { qos: 1, packetId }));
+    await clock.advance(100);
+    await shop.leave(leaving);
+    leaving.stream.destroy();
+    await clock.advance(2000);
+    engine.sync();
+    if (obstacle === 'fills during their return') await clock.advance(1000);
+    engine.setFull(obstacle !== 'stalls');
+    await clock.advance(3000);
+    engine.isAutomatic = true;
+    engine.setFull(false);
+    engine.sync();
+    const done = await shop.work(await shop.connect('other', 'a'));
+    deepEqual(new Set(done), new Set(['1', '2']));
+    deepEqual(await shop.work(await shop.connect('leaving', 'a')), []);
+  });
 
 /** A last worker whose own queue has no room for the backlog, so that its UNSUBSCRIBE waits. */
 async function waitingToLeave(): Promise<Workshop> {
