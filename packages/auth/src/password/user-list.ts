@@ -3,7 +3,7 @@
 import { readFile } from 'node:fs/promises';
 import { Serializer, systemClock } from '@godwit/runtime';
 import { inTurns } from '@godwit/runtime/internal';
-import { decodeText } from '@godwit/runtime/text-file';
+import { decodeText, whyUnreadable } from '@godwit/runtime/text-file';
 import { decoyOf } from '../chain/decoy.ts';
 import { type User, userParser } from './user-file.ts';
 
@@ -65,7 +65,12 @@ export class PasswordFile implements UserList {
 
   reload(): Promise<void> {
     return this.#reads.run(async () => {
-      const text = decodeText(await readFile(this.#file));
+      const text = await readFile(this.#file)
+        .then(decodeText)
+        .catch(cause => {
+          const error = new Error(`${this.#file} ${whyUnreadable(cause)}`, { cause });
+          throw Object.assign(error, { code: cause.code });
+        });
       const steps = userParser.steps(this.#file, text, this.skipsInvalid ? () => {} : undefined);
       this.#users = await inTurns(systemClock, steps);
       this.#decoys = this.#users.values().take(decoysMax).toArray();

@@ -1,5 +1,5 @@
 import { deepEqual, ok, rejects } from 'node:assert/strict';
-import { renameSync } from 'node:fs';
+import { mkdirSync, renameSync, rmSync } from 'node:fs';
 import { type TestContext, test } from 'node:test';
 import { mosquittoHash } from '@godwit/auth/internal';
 import { systemClock } from '@godwit/runtime';
@@ -137,6 +137,24 @@ test('new users and their rules come into force together', async t => {
   const look = () => seen.add(`${[...security.passwordFiles[0].names()]} ${firstTopic(security)}`);
   await during(security.reload(), look);
   deepEqual([...look()], ['a dev-0', 'b dev-1']);
+});
+
+test('each file that cannot be read is named in its error', async t => {
+  const fixture = new Fixture(t);
+  const files = [fixture.write('users', ''), fixture.write('rules.toml', rule(0))];
+  const layers = new Layers();
+  layers.set(['authenticators'], [{ type: 'password', file: files[0] }], 'test');
+  layers.set(['acl'], { file: files[1] }, 'test');
+  const security = await Security.open(await checkConfig(layers));
+  for (const file of files) {
+    rmSync(file);
+    mkdirSync(file);
+  }
+  const errors = await security.reload();
+  deepEqual(
+    errors.map(error => /(users|rules\.toml).* is a folder, not a file$/.exec(error)?.[1]),
+    ['users', 'rules.toml'],
+  );
 });
 
 for (const [end, expected] of [
