@@ -102,7 +102,10 @@ export function setupCommand(): CliCommand {
     .option('--agree-tos', "with --tls acme: accept the authority's terms of service")
     .option('--certbot-arg <argument>', 'with --tls acme: passed on to certbot; repeatable', append)
     .option('--port <port>', 'default: 8883 with TLS, else 1883', integer(1, portMax))
-    .option('--dir <folder>', 'with --no-service: where the files go (default: here)')
+    .option(
+      '--dir <folder>',
+      'with --no-service, except for --restore: where the files go (default: here)',
+    )
     .option(
       '--root <folder>',
       'rehearse: put system files below this folder, and start no service',
