@@ -111,6 +111,15 @@ for (const obstacle of ['stalls', 'stalls and then is full', 'fills during their
     deepEqual(await shop.work(await shop.connect('leaving', 'a')), []);
   });
 
+test('a worker that leaves without unsent jobs does not hurry the next sync', async t => {
+  const shop = await Workshop.open();
+  const leaving = await shop.worker('leaving', 'a');
+  await shop.worker('other', 'a');
+  const { mock } = t.mock.method(shop.world.engines.get('a')!.accepts, 'settle');
+  await shop.leave(leaving);
+  deepEqual([await isAnswered(leaving), mock.callCount()], [true, 0]);
+});
+
 /** A last worker whose own queue has no room for the backlog, so that its UNSUBSCRIBE waits. */
 async function waitingToLeave(): Promise<Workshop> {
   const shop = await Workshop.open({ limits: { queueMessagesMax: 8 } });
