@@ -294,4 +294,15 @@ export const failedOnce: readonly FailedOnce[] = [
       ...['full-queues', 'paced-windows'],
     ],
   },
+  // After a move was called off, the copy of a full session counted as a subscriber with room.
+  {
+    seed: 1515385952,
+    steps: 200,
+    homes: 3,
+    switches: [
+      ...['stamps', 'subscribers', 'queues', 'presence', 'alarms', 'tuning', 'knobs', 'autosave'],
+      ...['workers', 'crashes', 'disk-faults', 'reactions', 'delayed-syncs', 'balanced'],
+      ...['every-home', 'suspensions', 'full-queues', 'paced-windows'],
+    ],
+  },
 ];

@@ -121,7 +121,7 @@ export class MeshHome implements Mesh {
       onLinked: () => noRoom.onLinked(),
       onUnlinked: ({ name }) => pages.onUnlinked(name),
     });
-    this.#transit = new ShareTransit(table, requests, barriers.filtersKnown, handlers);
+    this.#transit = new ShareTransit(table, requests, barriers.filtersKnown, noRoom, handlers);
     this.#mover = this.#newMover(handlers);
     const room = new RemoteRetainedRoom(table, requests);
     this.#routing = new HomeRouting(

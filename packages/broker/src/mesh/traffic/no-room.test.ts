@@ -2,6 +2,8 @@
 import { deepEqual, equal } from 'node:assert/strict';
 import { test } from 'node:test';
 import { PacketType, ReasonCode } from '@godwit/protocol';
+import { sleep } from '@godwit/runtime';
+import { shareOf, withMove } from '../../shares/share-map.ts';
 import { numbers, published, textsAt } from '../../testing/mesh-clients.ts';
 import { meshWorld } from '../../testing/mesh-world.ts';
 import { publishOf, subscribe } from '../../testing/test-broker.ts';
@@ -74,6 +76,34 @@ for (const sharedStrategy of ['balanced', 'round-robin'] as const) {
     });
   }
 }
+
+for (const end of ['completes', 'is called off'])
+  for (const home of ['0', '1'])
+    test(`a full queue refuses a publisher on home ${home} right after its move ${end}`, async () => {
+      const mesh = { sharesPerMove: 1024 };
+      const world = await meshWorld(['0', '1', '2'], { broker: { limits }, mesh });
+      const id = world.keyOn('2', 'slow');
+      const slow = await world.lasting(id);
+      await subscribe(slow, 'a', { qos: 1 });
+      slow.stream.destroy();
+      await world.clock.advance(500);
+      for (const text of numbers(2)) world.brokers.get('2')!.publish('a', text, { qos: 1 });
+      const publisher = await world.connected(world.keyOn(home, 'publisher'));
+      const { store } = world;
+      const replace = store.replace.bind(store);
+      store.replace = async next => {
+        const { move } = (await store.read())!;
+        if (!move?.isPaused || !move.shares.includes(shareOf(id))) return replace(next);
+        store.replace = replace;
+        // The pause holds this message back, so it is routed before any filter has changed.
+        publisher.send(publishOf('a', 'late', { qos: 1 }));
+        await sleep(world.clock, 10);
+        return replace(end === 'completes' ? next : withMove((await store.read())!, null));
+      };
+      await world.resize(['0', '1']);
+      await publisher.expect({ type: PacketType.puback, reasonCode: ReasonCode.quotaExceeded });
+      deepEqual(await textsAt(await world.lasting(id)), numbers(2));
+    });
 
 test('a home that is cut off counts as full, until the other forgets that in a restart', async () => {
   const world = await meshWorld(['0', '1'], { broker: { limits } });
