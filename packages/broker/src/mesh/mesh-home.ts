@@ -5,7 +5,13 @@ import type { ByteStream } from '@godwit/transport';
 import type { OtherHomes } from '../routing/other-homes.ts';
 import type { RouterObserver } from '../routing/router.ts';
 import type { Mesh, MeshOptions, MeshService, MeshStatus } from '../shares/mesh-types.ts';
-import { checkShareMap, type ShareMap, sharesOf, withMove } from '../shares/share-map.ts';
+import {
+  checkShareMap,
+  type ShareMap,
+  type ShareMove,
+  sharesOf,
+  withMove,
+} from '../shares/share-map.ts';
 import { KeptCopies } from './group-copies/kept-copies.ts';
 import { OpenCopies } from './group-copies/open-copies.ts';
 import { HomeRouting } from './home-routing.ts';
@@ -121,7 +127,7 @@ export class MeshHome implements Mesh {
       onLinked: () => noRoom.onLinked(),
       onUnlinked: ({ name }) => pages.onUnlinked(name),
     });
-    this.#transit = new ShareTransit(table, requests, barriers.filtersKnown, noRoom, handlers);
+    this.#transit = new ShareTransit(table, requests, barriers.filtersKnown, handlers);
     this.#mover = this.#newMover(handlers);
     const room = new RemoteRetainedRoom(table, requests);
     this.#routing = new HomeRouting(
@@ -323,13 +329,23 @@ export class MeshHome implements Mesh {
   #adopt(map: ShareMap): void {
     if (!this.#isRunning || map.version <= this.map.version) return;
     const nowMs = this.#table.context.clock.monotonicMs();
-    if (this.map.move?.isPaused) this.#pausedMs += nowMs - this.#pausedAtMs;
+    const { move } = this.map;
+    if (move?.isPaused) this.#pausedMs += nowMs - this.#pausedAtMs;
     this.#pausedAtMs = nowMs;
     this.#table.setMap(map);
+    if (move?.isPaused) void this.#endPause(move);
     this.#transit.onMap();
     this.#routing.releaseHeld();
     this.#reconcile();
     this.#notify();
+  }
+
+  /** The filters of a move's deleted copy must be gone first, or they count as a subscriber with room. */
+  async #endPause({ from, to }: ShareMove): Promise<void> {
+    this.#table.prolongPause(1);
+    await this.#barriers.filtersReceived([from, to]);
+    this.#table.prolongPause(-1);
+    if (this.#isRunning) this.#routing.releaseHeld();
   }
 
   async #replace(next: ShareMap): Promise<boolean> {

@@ -20,31 +20,22 @@ import type { MovedBatch, MovedMessage, MovedSession } from './share-export.ts';
 
 const anyOptions = { qos: 0, noLocal: false, retainAsPublished: false, identifier: 0 } as const;
 
-import type { NoRoom } from '../traffic/no-room.ts';
-
 export class ShareImport {
   /** The retained topics that have arrived. */
   readonly topics: Set<string> = new Set();
   readonly #context: MeshContext;
   readonly #durability: Durability;
   readonly #shares: ReadonlySet<number>;
-  readonly #noRoom: NoRoom;
   readonly #publishWill: (will: PendingWill) => void;
   /** The sessions that have arrived, each with the topics of its queued retained messages. */
   readonly #sessions = new Map<Session, Set<string>>();
   /** The subscriptions that are still owed retained messages, with the topics that they have had. */
   readonly #feeds = new Map<Subscription<Session>, readonly string[]>();
 
-  constructor(
-    context: MeshContext,
-    move: ShareMove,
-    noRoom: NoRoom,
-    publishWill: (will: PendingWill) => void,
-  ) {
+  constructor(context: MeshContext, move: ShareMove, publishWill: (will: PendingWill) => void) {
     this.#context = context;
     this.#durability = context.durability!;
     this.#shares = new Set(move.shares);
-    this.#noRoom = noRoom;
     this.#publishWill = publishWill;
   }
 
@@ -138,8 +129,6 @@ export class ShareImport {
       }
       writes.push(records.putSubscription(subscription).then(requireRoom));
     }
-    session.ownLimits = this.#context.clientLimits.of(session, []);
-    this.#noRoom.reportMoving(session);
     for (const filter of moved.withdrawn) {
       // Older nodes also list the suspended subscriptions here.
       if (session.subscriptions.get(filter) !== undefined) continue;

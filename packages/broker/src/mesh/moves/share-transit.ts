@@ -11,7 +11,6 @@ import { homeOf, type ShareMove, shareOf } from '../../shares/share-map.ts';
 import { settled } from '../peers/mesh-context.ts';
 import type { PeerTable } from '../peers/peer-table.ts';
 import { noBytes, type Requests } from '../peers/requests.ts';
-import type { NoRoom } from '../traffic/no-room.ts';
 import { readParcel } from '../wire/frames.ts';
 import type { MovedBatch } from './share-export.ts';
 import { ShareImport } from './share-import.ts';
@@ -40,7 +39,6 @@ export class ShareTransit {
   lacksSettings = false;
   readonly #table: PeerTable;
   readonly #handlers: TransitHandlers;
-  readonly #noRoom: NoRoom;
   #current: { readonly move: ShareMove; readonly copy: Copy } | null = null;
   /** For each share, whether it was this home's in the last map; null until the data is recovered. */
   #owned: readonly boolean[] | null = null;
@@ -49,12 +47,10 @@ export class ShareTransit {
     table: PeerTable,
     requests: Requests,
     filtersKnown: () => Promise<unknown>,
-    noRoom: NoRoom,
     handlers: TransitHandlers,
   ) {
     this.#table = table;
     this.#handlers = handlers;
-    this.#noRoom = noRoom;
     const serve = (service: string, run: (body: Uint8Array) => unknown): void =>
       requests.serve(service, async body => {
         await run(body);
@@ -175,7 +171,7 @@ export class ShareTransit {
     if (this.#current === null) {
       await this.begin(
         move,
-        new ShareImport(this.#table.context, move, this.#noRoom, this.#handlers.publishWill),
+        new ShareImport(this.#table.context, move, this.#handlers.publishWill),
       );
       this.moveOf(batch.move);
     }
@@ -204,7 +200,6 @@ export class ShareTransit {
     do await Promise.all(queues.map(queue => queue.drained()));
     while (this.moveOf(id).isPaused && queues.some(({ length }) => length > 0));
     this.#checkReady();
-    for (const session of this.#current?.copy.sessions() ?? []) this.#noRoom.reportMoving(session);
     table.isQuiet = true;
     table.update();
     // A crash must not bring back a confirmed message, which would reach the moved sessions again.

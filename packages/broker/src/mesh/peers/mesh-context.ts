@@ -9,7 +9,6 @@ import type { DistributeContext } from '../../publishing/distribute.ts';
 import type { QueueTotal } from '../../session/delivery.ts';
 import type { Session } from '../../session/session.ts';
 import type { SessionTable } from '../../session/session-table.ts';
-import type { ClientLimitTable } from '../../settings/client-limits.ts';
 import type { Limits } from '../../settings/limits.ts';
 import type { QueueFullPolicy } from '../../settings/queue-full-policy.ts';
 import type { MeshOptions } from '../../shares/mesh-types.ts';
@@ -24,7 +23,6 @@ export interface MeshContext extends DistributeContext {
   readonly queued: QueueTotal;
   readonly load: LoadMonitor;
   readonly limits: Limits;
-  readonly clientLimits: ClientLimitTable;
   readonly memory: MemoryBudget;
   readonly sessions: SessionTable;
   readonly attributes: AttributeTable<Session>;

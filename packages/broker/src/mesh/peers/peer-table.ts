@@ -60,6 +60,8 @@ export class PeerTable {
   #firstLeaseEndMs = Number.POSITIVE_INFINITY;
   #isDeciding = false;
   #isOpen = false;
+  /** The number of waits that prolong a pause. */
+  #prolongations = 0;
   readonly #reconciles = new Serializer();
 
   constructor(context: MeshContext, settings: MeshSettings, handlers: TableHandlers) {
@@ -138,10 +140,17 @@ export class PeerTable {
     this.changed.fire();
   }
 
+  /** Begins (1) or ends (-1) a wait during which the pause lasts. */
+  prolongPause(change: 1 | -1): void {
+    this.#prolongations += change;
+    this.#updatePause();
+    this.changed.fire();
+  }
+
   #updatePause(): void {
     const { move, homes } = this.map;
     const isServing = this.#isOpen && !this.isStarting && homes.includes(this.settings.self);
-    this.isPaused = !isServing || move?.isPaused === true;
+    this.isPaused = !isServing || move?.isPaused === true || this.#prolongations > 0;
   }
 
   broadcast(kind: Kind, head: unknown, blocks?: readonly Uint8Array[]): void {

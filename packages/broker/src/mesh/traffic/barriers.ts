@@ -22,7 +22,10 @@ export class Barriers {
     this.#table = table;
     this.#local = local;
     this.#requests = requests;
-    requests.serve('$echo', () => noBytes);
+    requests.serve('$echo', () => {
+      local.flush();
+      return noBytes;
+    });
     requests.serve('$drain', async (_, from) => {
       const peer = table.peers.get(from)!;
       // The backlog grows until this home has a lease, because no acknowledgement waits before that.
@@ -75,6 +78,18 @@ export class Barriers {
     );
     return Promise.allSettled([...asked, this.#flushQueues(), this.catchingUp]);
   });
+
+  /**
+   * Resolves when this home has the filters that `homes` have under its map, or has no lease or link
+   * from them.
+   */
+  filtersReceived(homes: readonly string[]): Promise<unknown> {
+    const nowMs = this.#table.context.clock.monotonicMs();
+    const asked = this.#known()
+      .filter(({ name }) => homes.includes(name))
+      .map(peer => this.#requests.ask(peer.name, '$echo', noBytes, peer.leaseUntilMs - nowMs));
+    return Promise.allSettled(asked);
+  }
 
   /**
    * Resolves when the topic's home has the messages that `sender` has queued for it so far. Rejects

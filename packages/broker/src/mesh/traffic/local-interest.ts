@@ -261,6 +261,8 @@ export class LocalInterest {
   #flagsOf(member: Member): number {
     const { receiver } = member;
     const isFull = !member.isRefused && this.#isFull(member);
+    // The peers keep back the message that would raise the alarm.
+    if (isFull && this.#table.peers.size > 0) receiver.reportFullQueue?.();
     return (
       Flag.present |
       (this.#isStored(member) ? Flag.stored : 0) |

@@ -1,8 +1,9 @@
 /** A home without room has the others refuse a message that nobody takes, and keeps what was under way. */
-import { deepEqual, equal } from 'node:assert/strict';
+import { deepEqual, equal, ok } from 'node:assert/strict';
 import { test } from 'node:test';
-import { PacketType, ReasonCode } from '@godwit/protocol';
+import { type AcknowledgementPacket, PacketType, ReasonCode } from '@godwit/protocol';
 import { sleep } from '@godwit/runtime';
+import type { QueueAlarm } from '../../hooks/queue-alarm.ts';
 import { shareOf, withMove } from '../../shares/share-map.ts';
 import { numbers, published, textsAt } from '../../testing/mesh-clients.ts';
 import { meshWorld } from '../../testing/mesh-world.ts';
@@ -77,33 +78,58 @@ for (const sharedStrategy of ['balanced', 'round-robin'] as const) {
   }
 }
 
-for (const end of ['completes', 'is called off'])
-  for (const home of ['0', '1'])
-    test(`a full queue refuses a publisher on home ${home} right after its move ${end}`, async () => {
-      const mesh = { sharesPerMove: 1024 };
-      const world = await meshWorld(['0', '1', '2'], { broker: { limits }, mesh });
-      const id = world.keyOn('2', 'slow');
-      const slow = await world.lasting(id);
-      await subscribe(slow, 'a', { qos: 1 });
-      slow.stream.destroy();
-      await world.clock.advance(500);
-      for (const text of numbers(2)) world.brokers.get('2')!.publish('a', text, { qos: 1 });
-      const publisher = await world.connected(world.keyOn(home, 'publisher'));
-      const { store } = world;
-      const replace = store.replace.bind(store);
-      store.replace = async next => {
-        const { move } = (await store.read())!;
-        if (!move?.isPaused || !move.shares.includes(shareOf(id))) return replace(next);
-        store.replace = replace;
-        // The pause holds this message back, so it is routed before any filter has changed.
-        publisher.send(publishOf('a', 'late', { qos: 1 }));
-        await sleep(world.clock, 10);
-        return replace(end === 'completes' ? next : withMove((await store.read())!, null));
-      };
-      await world.resize(['0', '1']);
-      await publisher.expect({ type: PacketType.puback, reasonCode: ReasonCode.quotaExceeded });
-      deepEqual(await textsAt(await world.lasting(id)), numbers(2));
-    });
+const fullQueues = {
+  'a full queue': { filter: 'a', broker: { limits } },
+  'a queue with a few bytes left': { filter: 'a', broker: { limits: { queueBytesMax: 2900 } } },
+  "a worker's queue": { filter: '$share/g/a', broker: { limits, sharedStrategy: 'round-robin' } },
+  "a group's queue": { filter: '$share/g/a', broker: { limits, sharedStrategy: 'balanced' } },
+} as const;
+
+for (const [name, { filter, broker }] of Object.entries(fullQueues))
+  for (const end of ['completes', 'is called off'])
+    for (const home of ['0', '1'])
+      test(`${name} has what home ${home} acknowledges right after a move ${end}`, async () => {
+        const levels: string[] = [];
+        const hooks = { onQueueAlarm: ({ level }: QueueAlarm) => void levels.push(level) };
+        const mesh = { sharesPerMove: 1024 };
+        const world = await meshWorld(['0', '1', '2'], { broker: { ...broker, hooks }, mesh });
+        const id = world.keyOn('2', 'slow');
+        const slow = await world.lasting(id);
+        await subscribe(slow, filter, { qos: 1 });
+        slow.stream.destroy();
+        const publisher = await world.connected(world.keyOn(home, 'publisher'));
+        const acknowledged: string[] = [];
+        const publish = async (texts: readonly string[]) => {
+          for (const text of texts) {
+            await world.clock.advance(500);
+            if ((await published(publisher, 'a', text.padEnd(1000))) === 0) acknowledged.push(text);
+          }
+        };
+        await publish(numbers(8));
+        const { store } = world;
+        const replace = store.replace.bind(store);
+        store.replace = async next => {
+          const { move } = (await store.read())!;
+          if (!move?.isPaused || !move.shares.includes(shareOf(id))) return replace(next);
+          store.replace = replace;
+          // The pause holds this message back, so it is routed as soon as the pause ends.
+          publisher.send(publishOf('a', 'late'.padEnd(1000), { qos: 1 }));
+          await sleep(world.clock, 10);
+          return replace(end === 'completes' ? next : withMove((await store.read())!, null));
+        };
+        levels.length = 0;
+        await world.resize(['0', '1']);
+        const answer = await publisher.expect({ type: PacketType.puback });
+        if ((answer as AcknowledgementPacket).reasonCode === 0) acknowledged.push('late');
+        await publish(['a', 'b', 'c', 'd', 'e', 'f']);
+        ok(!acknowledged.includes('f'));
+        const worker = await world.lasting(id);
+        const texts = await textsAt(worker);
+        await world.clock.advance(3000);
+        texts.push(...(await textsAt(worker)));
+        deepEqual(texts.map(text => text.trim()).sort(), acknowledged.sort());
+        ok(levels.includes('full'));
+      });
 
 test('a home that is cut off counts as full, until the other forgets that in a restart', async () => {
   const world = await meshWorld(['0', '1'], { broker: { limits } });

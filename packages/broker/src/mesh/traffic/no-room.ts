@@ -9,7 +9,6 @@ import type { Message } from '../../message/message.ts';
 import { anyTakes, isQueued } from '../../routing/queue-gate.ts';
 import type { Receiver } from '../../routing/receiver.ts';
 import type { Member, Subscription } from '../../routing/subscription.ts';
-import type { Session } from '../../session/session.ts';
 import type { PeerTable } from '../peers/peer-table.ts';
 import type { Barriers } from './barriers.ts';
 import type { LocalInterest } from './local-interest.ts';
@@ -49,27 +48,8 @@ export class NoRoom {
     const first = local.find(one => isQueued(one, '') && !one.isRefused)?.receiver;
     if (first === undefined) return null;
     const unreported = local.flatMap(one => one.parts ?? one).filter(one => !this.#full.has(one));
-    if (unreported.length > 0) {
-      this.#report(unreported, size, first);
-      first.reportFullQueue?.();
-    }
+    if (unreported.length > 0) this.#report(unreported, size, first);
     return this.#charge(this.#owed.get(first), size) ? first : null;
-  }
-
-  /**
-   * Reports the queue of a moving session if it is full. The peers know the filters of the losing copy
-   * for a moment longer, and must not take that copy for a subscriber with room.
-   */
-  reportMoving(session: Session): void {
-    if (this.#table.context.queueFullPolicy !== 'drop-newest' || session.hasRoomFor(1)) return;
-    const unreported = Array.from(session.subscriptions.values()).filter(
-      one =>
-        one.qos > 0 &&
-        one.position >= 0 &&
-        !one.filter.startsWith('$share/') &&
-        !this.#full.has(one),
-    );
-    this.#report(unreported, 1, session);
   }
 
   /**
@@ -111,6 +91,7 @@ export class NoRoom {
       this.#full.set(subscription, size);
       this.#local.countNoRoom(subscription, 1);
     }
+    first.reportFullQueue?.();
     const owed = { leftBytes: this.#owed.get(first)?.leftBytes ?? owedBytesMax };
     this.#owed.set(first, owed);
     void this.#barriers.messagesReceived().then(() => {
