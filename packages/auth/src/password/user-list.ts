@@ -38,7 +38,7 @@ export class PasswordFile implements UserList {
   /** Whether the next read skips invalid lines. */
   skipsInvalid: boolean;
   readonly #file: string;
-  /** Keeps a long parse from ending after that of a newer text. */
+  /** Runs one reload at a time, so that an older text cannot replace a newer one. */
   readonly #reads = new Serializer();
   #users: ReadonlyMap<string, User>;
   #decoys: readonly User[];

@@ -22,7 +22,7 @@ export class JobReturns {
   readonly #requeue: Requeue;
   /** The sessions that are returning messages, each with a call that ends its wait for the disk. */
   readonly #busy = new Map<Session, (isStored: boolean) => void>();
-  /** The sessions that have left a group, and may have kept unsent messages because of the disk. */
+  /** Former workers whose unsent messages must return once they are durable and the disk has room. */
   readonly #leavers = new Set<Session>();
 
   constructor(context: GroupContext, requeue: Requeue) {

@@ -91,7 +91,7 @@ export class AccessRules {
     );
   }
 
-  /** For each file of rules, a function that does for it what {@link read} does. */
+  /** For each file of rules, a function that reads it and resolves with a call that applies it. */
   *rereads(auth: AuthConfig): Generator<() => Promise<() => void>> {
     const acl = this.#acl;
     yield async () => {

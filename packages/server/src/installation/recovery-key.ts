@@ -8,7 +8,7 @@ export class WrongKeyError extends Error {}
 
 const age = () => import('age-encryption');
 
-/** The key is of the classic kind. A post-quantum one has a public key of 2,000 characters, and needs age 1.3. */
+/** Makes an X25519 key pair. A post-quantum public key would have 2,000 characters, and need age 1.3. */
 export async function newRecoveryKey(): Promise<{ recoveryKey: string; publicKey: string }> {
   const { generateX25519Identity, identityToRecipient } = await age();
   const recoveryKey = await generateX25519Identity();
