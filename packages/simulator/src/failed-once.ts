@@ -305,4 +305,17 @@ export const failedOnce: readonly FailedOnce[] = [
       ...['every-home', 'suspensions', 'full-queues', 'paced-windows'],
     ],
   },
+  // The check took jobs for waiting that a returning worker got again at the pace of its window.
+  {
+    seed: 8000139,
+    steps: 200,
+    switches: [
+      ...['delays', 'rewrites', 'mount-points', 'stamps', 'schemas', 'rights', 'subscribers'],
+      ...['queues', 'flows', 'presence', 'alarms', 'tuning', 'knobs', 'autosave', 'workers'],
+      ...['meters', 'house', 'crashes', 'disk-faults', 'restarts', 'calendar', 'reactions'],
+      ...['exports', 'changes', 'delayed-syncs', 'stored-rights', 'balanced', 'every-home'],
+      ...['slow-starts', 'suspensions', 'shortages', 'default-policies', 'full-queues'],
+      ...['paced-windows'],
+    ],
+  },
 ];

@@ -371,21 +371,14 @@ export class Workers implements Feature {
       .filter(([number]) => !held.has(number))
       .filter(([, job]) => subscribed.has(filterOf(job.group)) && !(job.isLarge && hasLimit))
       .filter(([, job]) => !mayBeBegun(job));
-    // A stored session keeps what it was sent for 30 s after its connection.
-    const sent = away.reduce(
-      (
-        sum,
-        {
-          client: {
-            kind: { clientId },
-          },
-        },
-      ) => {
-        const session = world.lifeOf(clientId)?.server.broker.inspector.session(clientId);
-        return sum + (session?.inflightMessages ?? 0);
-      },
-      0,
-    );
+    // A stored session keeps what it was sent for 30 s after its connection. If its client returns,
+    // it gets those jobs again at the pace of its window.
+    let sent = 0;
+    for (const { client } of this.#workers.filter(({ client }) => client.kind.isStored)) {
+      const { clientId } = client.kind;
+      const session = world.lifeOf(clientId)?.server.broker.inspector.session(clientId);
+      sent += Math.max(0, (session?.inflightMessages ?? 0) - client.held.length);
+    }
     return open.length > sent ? open.map(([number]) => number) : [];
   }
 }
