@@ -68,7 +68,7 @@ export const trials: Readonly<Record<string, Trial>> = {
   cluster: {
     about: 'Kills, cuts off and spoils the machines of clusters.',
     needs: debian,
-    command: '--tools test/system/cluster/main.ts',
+    command: '--tests test/system/cluster/main.ts',
   },
   growth: {
     about: 'Adds and removes the workers and machines of a cluster.',
@@ -78,7 +78,7 @@ export const trials: Readonly<Record<string, Trial>> = {
   upgrade: {
     about: 'Upgrades a cluster from the previous release under load, and rolls it back.',
     needs: `${debian}, and the history of git`,
-    command: '--tools test/system/cluster/upgrade-from.ts',
+    command: '--tests test/system/cluster/upgrade-from.ts',
     usual: '0d321355',
   },
   rolling: {
