@@ -141,12 +141,10 @@ async function takeRoleAway(site: Site, url: string): Promise<void> {
   equal(await end, 0xa0);
 }
 
-/** @param missingRight the broker's value of `acl.missingRight` */
 async function followGuide(
   site: Site,
   url: string,
   adminUrl: string,
-  missingRight: 'refuse' | 'wait',
   ...login: string[]
 ): Promise<void> {
   const ctl = (...args: string[]): Promise<string> =>
@@ -163,23 +161,20 @@ async function followGuide(
     eventually(async () =>
       equal((await ctl('subscriptions')).split('(suspended)').length - 1, count),
     );
-  const waits = missingRight === 'wait';
   for (const [table, command] of [
     ['mqtt_acl', 'recheck eve'],
     ['mqtt_user', 'reload'],
   ]) {
     const clients = await Promise.all(Array.from({ length: 12 }, (_, at) => signIn(`phone-${at}`)));
     const ends = Promise.all(clients.map(endOf));
-    const subscribe = (one: MqttClient) => one.subscribeAsync('meters/7/#');
-    for (const one of clients) await (waits ? subscribe(one) : rejects(subscribe(one)));
-    await suspended(waits ? 12 : 0);
+    for (const one of clients) await one.subscribeAsync('meters/7/#');
+    await suspended(12);
     await database.sql("insert into mqtt_acl values ('eve', 'allow', 'subscribe', 'meters/7/#')");
-    if (waits) await ctl('recheck', 'eve');
-    else for (const one of clients) await subscribe(one);
+    await ctl('recheck', 'eve');
     await suspended(0);
     await database.sql(`delete from ${table}`);
     await ctl(...command.split(' '));
-    if (waits && table === 'mqtt_acl') {
+    if (table === 'mqtt_acl') {
       await suspended(12);
       ok(clients.every(one => one.connected));
       for (const one of clients) await one.endAsync();
@@ -205,14 +200,7 @@ test('on a broker from godwit setup', async t => {
   site.write('godwit.toml', text.replace(/^store = "users"/m, 'store = true'));
   site.own(run(`serve -c godwit.toml --set admin.port=${admin}`), one => one.stop('SIGTERM'));
   await eventually(() => accepts(port));
-  await followGuide(
-    site,
-    `mqtt://127.0.0.1:${port}`,
-    `http://127.0.0.1:${admin}`,
-    'wait',
-    '--user',
-    'ada',
-  );
+  await followGuide(site, `mqtt://127.0.0.1:${port}`, `http://127.0.0.1:${admin}`, '--user', 'ada');
 });
 
 test('in a cluster with three homes', async t => {
@@ -227,7 +215,10 @@ test('in a cluster with three homes', async t => {
   const urlOf = async (line: RegExp): Promise<string> =>
     /\w+:\/\/[\d.:]+/.exec(await cluster.line(line))![0];
   const [url, adminUrl] = [await urlOf(/^Clients:/), await urlOf(/^Dashboard:/)];
+  const hash = (await godwit(['passwd', '-', 'ada'], 'a-password\n')).trim().replace('ada:', '');
+  const admin = `[[admin.users]]\nname = "ada"\nscopes = ["read", "write"]\npasswordHash = "${hash}"`;
   for (const file of globSync(`${folder}/**/*.toml`))
-    appendFileSync(file, `\n${authenticators}\n[acl]\nstore = true\n`);
-  await followGuide(site, url, adminUrl, 'refuse');
+    appendFileSync(file, `\n${authenticators}\n${admin}\n[acl]\nstore = true\n`);
+  await godwit(['ctl', 'reload', '--url', adminUrl]);
+  await followGuide(site, url, adminUrl, '--user', 'ada');
 });
