@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
-import { readFileSync, writeFileSync } from 'node:fs';
+import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { eventually } from '@godwit/testkit';
@@ -55,8 +55,13 @@ export function startFlowBroker(toml: string, caFile?: string) {
     const base = `[storage]\ndataDir = "${folder}/data"\n[admin]\nrequestsPerSecondMax = 1000\n`;
     writeFileSync(secretFile, `${password}\n`, { mode: 0o600 });
     writeFileSync(configFile, base + toml.replace(/\/etc\/godwit\/[\w.]+/g, secretFile));
+    const tokenFile = join(folder, 'data/admin-token');
     const flows = async (): Promise<FlowStatus[]> => {
-      const response = await fetch(`http://127.0.0.1:${adminPort}/api/v1/flows`);
+      // Only a broker with authenticators demands a token.
+      const token = existsSync(tokenFile) && readFileSync(tokenFile, 'utf8').trim();
+      const response = await fetch(`http://127.0.0.1:${adminPort}/api/v1/flows`, {
+        headers: token ? { authorization: `Bearer ${token}` } : {},
+      });
       assert.equal(response.status, 200);
       const { items } = (await response.json()) as { items: FlowStatus[] };
       assert.ok(items.length > 0, 'the flows have not started');
