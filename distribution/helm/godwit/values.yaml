@@ -39,7 +39,8 @@ cluster:
   # The pods must then spread over its values, and each takes its zone from its own label of this
   # name. Without that label, a pod's zone is its Kubernetes node.
   zoneLabel: ""
-  # The remaining keys are for `machines: 0`.
+  # The remaining keys are for `machines: 0`. If such a cluster has authenticators and an admin port,
+  # `config` also needs [[admin.users]] or [[admin.tokens]].
   # A Secret with ca.crt, tls.crt and tls.key for the nodes and log servers.
   secretName: ""
   # NATS 2.15 or newer, with sh and wget.

@@ -34,7 +34,12 @@ async function installChart(): Promise<Deployment> {
   const set = (value: string) =>
     shell.run('helm', 'upgrade', 'plant', chartFolder, '--reuse-values', '--set', value);
   symlinkSync(join(root, 'distribution'), join(shell.folder, 'distribution'));
-  shell.write('cluster-values.yaml', guideBlocks('cluster', 'yaml')[0]);
+  const tokens =
+    'tokens = [{ name = "admin", file = "/etc/godwit-nodes/token", scopes = ["read", "write"] }]';
+  shell.write(
+    'cluster-values.yaml',
+    `${guideBlocks('cluster', 'yaml')[0].trimEnd()}\n  ${tokens}\n`,
+  );
   const commands = guideBlocks('cluster', 'sh').find(block => block.startsWith('helm install'))!;
   await shell.run('sh', '-ec', withCertificates(commands.split('\n')[0]));
   // All three are scheduled although none is ready.
@@ -50,10 +55,10 @@ async function installChart(): Promise<Deployment> {
   return {
     files: {
       ...files,
-      ...filesIn(shell.folder, '/etc/godwit-nodes', ['ca.crt', 'tls.crt', 'tls.key']),
+      ...filesIn(shell.folder, '/etc/godwit-nodes', ['ca.crt', 'tls.crt', 'tls.key', 'token']),
     },
     machines: pods.map(pod => ({ node: containerOf(pod, 0), server: containerOf(pod, 1) })),
-    access: '',
+    access: '--token-file /etc/godwit-nodes/token',
     serverProbe: pods[0].spec.containers[1].startupProbe.exec?.command,
     reloadsCertificates: true,
   };
@@ -66,7 +71,8 @@ openssl req -x509 $key -subj /CN=plant-authority -days 3650 -keyout ca.key -out 
 openssl req -x509 $key -subj /CN=plant -days 825 -CA ca.crt -CAkey ca.key -keyout tls.key -out tls.crt \\
   -addext basicConstraints=CA:FALSE \\
   -addext 'subjectAltName=DNS:plant-0,DNS:plant-1,DNS:plant-2,DNS:*.plant-nodes.default.svc'
-kubectl create secret generic plant-nodes --from-file=ca.crt --from-file=tls.crt --from-file=tls.key
+openssl rand -hex 24 > token
+kubectl create secret generic plant-nodes --from-file=ca.crt --from-file=tls.crt --from-file=tls.key --from-file=token
 ${install} --set cluster.machines=0,cluster.homes=3,cluster.secretName=plant-nodes`;
 }
 
