@@ -105,7 +105,8 @@ for (const [name, { filter, broker }] of Object.entries(fullQueues))
             if ((await published(publisher, 'a', text.padEnd(1000))) === 0) acknowledged.push(text);
           }
         };
-        await publish(numbers(8));
+        // The deleted copy is the one that has refused nothing, so that it seems to have room.
+        await publish(numbers(end === 'completes' ? 2 : 8));
         const { store } = world;
         const replace = store.replace.bind(store);
         store.replace = async next => {
@@ -115,10 +116,12 @@ for (const [name, { filter, broker }] of Object.entries(fullQueues))
           // The pause holds this message back, so it is routed as soon as the pause ends.
           publisher.send(publishOf('a', 'late'.padEnd(1000), { qos: 1 }));
           await sleep(world.clock, 10);
-          return replace(end === 'completes' ? next : withMove((await store.read())!, null));
+          if (end === 'is called off') await replace(withMove((await store.read())!, null));
+          return replace(next);
         };
         levels.length = 0;
         await world.resize(['0', '1']);
+        ok(world.brokers.get(home)!.mesh!.status().pausedMs >= 10);
         const answer = await publisher.expect({ type: PacketType.puback });
         if ((answer as AcknowledgementPacket).reasonCode === 0) acknowledged.push('late');
         await publish(['a', 'b', 'c', 'd', 'e', 'f']);
