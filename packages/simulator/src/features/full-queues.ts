@@ -92,16 +92,16 @@ export class FullQueues implements Feature {
       .filter(number => !this.#got.has(number));
     // A crash may take a gap that has only just begun.
     if (!hasState && lastState > 0 && !this.#hasCrashed) lost.push(lastState);
+    if (lost.length === 0) return this.#untold();
     return lost.map(number => `acknowledged and lost: ${this.#sent.get(number)} ${number}`);
   }
 
-  async finish(): Promise<void> {
-    const { world } = this.#plant;
-    this.#publish(topics.job);
-    await world.advance(3000);
+  /** Only a message that follows a gap can carry its count, so this publishes one if need be. */
+  #untold(): string[] {
     const missed = this.#acknowledgedOn(topics.state).filter(number => !this.#got.has(number));
-    if (this.#skipped < missed.length && !this.#hasCrashed)
-      world.fail(`crammed has missed ${missed.length} messages, and was told of ${this.#skipped}`);
+    if (this.#skipped >= missed.length || this.#hasCrashed) return [];
+    this.#publish(topics.job);
+    return [`crammed has missed ${missed.length} messages, and was told of ${this.#skipped}`];
   }
 
   get #hasCrashed(): boolean {
