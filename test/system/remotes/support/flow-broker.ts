@@ -44,6 +44,18 @@ export function example(
   return (language, index = 0) => text.split(`\`\`\`${language}\n`)[index + 1].split('\n```')[0];
 }
 
+/** @param tokenFile exists only if the broker has authenticators */
+async function flowsAt(adminPort: number, tokenFile: string): Promise<FlowStatus[]> {
+  const token = existsSync(tokenFile) && readFileSync(tokenFile, 'utf8').trim();
+  const response = await fetch(`http://127.0.0.1:${adminPort}/api/v1/flows`, {
+    headers: token ? { authorization: `Bearer ${token}` } : {},
+  });
+  assert.equal(response.status, 200);
+  const { items } = (await response.json()) as { items: FlowStatus[] };
+  assert.ok(items.length > 0, 'the flows have not started');
+  return items;
+}
+
 /**
  * @param toml every file below /etc/godwit that it names holds the test servers' password
  * @param caFile a certificate that the process trusts like those of the system
@@ -55,18 +67,7 @@ export function startFlowBroker(toml: string, caFile?: string) {
     const base = `[storage]\ndataDir = "${folder}/data"\n[admin]\nrequestsPerSecondMax = 1000\n`;
     writeFileSync(secretFile, `${password}\n`, { mode: 0o600 });
     writeFileSync(configFile, base + toml.replace(/\/etc\/godwit\/[\w.]+/g, secretFile));
-    const tokenFile = join(folder, 'data/admin-token');
-    const flows = async (): Promise<FlowStatus[]> => {
-      // Only a broker with authenticators demands a token.
-      const token = existsSync(tokenFile) && readFileSync(tokenFile, 'utf8').trim();
-      const response = await fetch(`http://127.0.0.1:${adminPort}/api/v1/flows`, {
-        headers: token ? { authorization: `Bearer ${token}` } : {},
-      });
-      assert.equal(response.status, 200);
-      const { items } = (await response.json()) as { items: FlowStatus[] };
-      assert.ok(items.length > 0, 'the flows have not started');
-      return items;
-    };
+    const flows = (): Promise<FlowStatus[]> => flowsAt(adminPort, join(folder, 'data/admin-token'));
     const serve = ['serve', '--config', configFile, '--port', `${port}`, '--admin', `${adminPort}`];
     const server = await new ServerProcess(
       fixture,
