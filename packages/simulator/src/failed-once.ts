@@ -318,4 +318,16 @@ export const failedOnce: readonly FailedOnce[] = [
       ...['paced-windows'],
     ],
   },
+  // The removal of a delayed message reached the table before its publication reached the full disk.
+  {
+    seed: 12108894,
+    homes: 3,
+    steps: 200,
+    switches: [
+      ...['delays', 'rewrites', 'rights', 'subscribers', 'flows', 'streams', 'presence'],
+      ...['alarms', 'tuning', 'knobs', 'workers', 'crashes', 'disk-faults', 'exports'],
+      ...['changes', 'delayed-syncs', 'balanced', 'every-home', 'slow-starts', 'suspensions'],
+      ...['shortages', 'default-policies', 'steady-homes', 'full-queues', 'paced-windows'],
+    ],
+  },
 ];

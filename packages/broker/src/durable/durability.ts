@@ -81,7 +81,13 @@ export class Durability implements SessionStorage<Session> {
     const { accepts, retained } = engine;
     this.engine = engine;
     this.#context = context;
-    this.#retained = new RetainedSaver(accepts, retained, context.retained, context.wheel);
+    this.#retained = new RetainedSaver(
+      accepts,
+      retained,
+      context.retained,
+      context.wheel,
+      () => this.acceptor.isUnsaved,
+    );
     const handlers: AcceptorHandlers = {
       onRetained: (at, { message }, durableUpTo) => this.#retained.save(message, at, durableUpTo),
       onOrphan: view => {

@@ -42,8 +42,19 @@ export class RetainedSaver extends Deadline {
   /** The entry of each topic that was not durable when it came, until the table has its message. */
   readonly #buffered = new Map<string, HeldEntry>();
 
-  constructor(log: AcceptLog, table: Table, retained: Retained, wheel: TimerWheel) {
+  /** Whether the log has entries that are not durable yet. */
+  readonly #isLogAhead: () => boolean;
+  #waitsForLog = false;
+
+  constructor(
+    log: AcceptLog,
+    table: Table,
+    retained: Retained,
+    wheel: TimerWheel,
+    isLogAhead: () => boolean,
+  ) {
     super();
+    this.#isLogAhead = isLogAhead;
     this.#wheel = wheel;
     this.#log = log;
     this.#table = table;
@@ -99,7 +110,21 @@ export class RetainedSaver extends Deadline {
 
   /** Saves the current message of each topic that found no room earlier. */
   retry(): void {
+    this.#retry(topic => this.#retained.get(topic) !== undefined || !this.#isLogAhead());
+    if (this.#unsaved.size === 0 || this.#waitsForLog) return;
+    // A removal must not overtake the entries before it: one of them publishes a delayed message.
+    const removed = new Set(this.#unsaved.keys());
+    this.#waitsForLog = true;
+    this.#log.settle(() => {
+      this.#waitsForLog = false;
+      this.#retry(topic => removed.has(topic));
+      if (this.#unsaved.size > 0 && this.dueTick === 0) this.#wheel.set(this, retryMs);
+    });
+  }
+
+  #retry(isDue: (topic: string) => boolean): void {
     for (const [topic, ats] of this.#unsaved) {
+      if (!isDue(topic)) continue;
       this.#unsaved.delete(topic);
       this.#retries += 1;
       this.#write(topic, this.#retained.get(topic) ?? null).then(

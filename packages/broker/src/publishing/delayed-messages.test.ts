@@ -1,5 +1,6 @@
 import { deepEqual, throws } from 'node:assert/strict';
 import { test } from 'node:test';
+import { EngineError } from '@godwit/storage';
 import { durableWorld } from '../testing/durable-world.ts';
 import { asked } from '../testing/feed-clients.ts';
 import { published, textsAt } from '../testing/mesh-clients.ts';
@@ -46,6 +47,19 @@ test('with autosave, a due message stays in the table until its publication is d
   engine.sync();
   await clock.advance(10);
   deepEqual(put.mock.calls[0].arguments[1], null);
+});
+
+test('a due message that the table had no room for is removed only after its publication is durable', async t => {
+  const { clock, engine, connected } = await durableWorld({ topics: { delayMaxSeconds: 9 } }, true);
+  const put = t.mock.method(engine.retained, 'put');
+  put.mock.mockImplementationOnce(() => Promise.reject(new EngineError('full', 'by hand')));
+  await published(await connected(), '$delayed/1/a', 'due');
+  engine.isAutomatic = false;
+  await clock.advance(20_000);
+  deepEqual(put.mock.callCount(), 1);
+  engine.sync();
+  await clock.advance(10);
+  deepEqual(put.mock.calls[1].arguments[1], null);
 });
 
 test('a delay above the limit, or without a topic, is refused', () => {
