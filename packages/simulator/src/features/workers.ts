@@ -34,6 +34,8 @@ interface Job {
   /** The count of {@link CutReturns} when the job was published. */
   readonly cutReturns: number;
   isDone: boolean;
+  /** A worker left the group while its home may have known no other member, and so inherits the job. */
+  mayBeInherited?: boolean;
   /** The worker that has got the job with QoS 2 before any other got it; null after QoS 1. */
   owner?: Worker | null;
 }
@@ -239,6 +241,8 @@ export class Workers implements Feature {
     if (filter === undefined) return;
     this.#plant.world.trace.add(`${client.kind.clientId} leaves ${filter}`);
     client.unsubscribe(filter);
+    if (this.#plant.world.isLinked) return;
+    for (const job of this.#jobs.values()) job.mayBeInherited ||= filterOf(job.group) === filter;
   }
 
   #publish(count: number): void {
@@ -370,7 +374,7 @@ export class Workers implements Feature {
     const open = [...this.#undone]
       .filter(([number]) => !held.has(number))
       .filter(([, job]) => subscribed.has(filterOf(job.group)) && !(job.isLarge && hasLimit))
-      .filter(([, job]) => !mayBeBegun(job));
+      .filter(([, job]) => !mayBeBegun(job) && !job.mayBeInherited);
     // A stored session keeps what it was sent for 30 s after its connection. If its client returns,
     // it gets those jobs again at the pace of its window.
     let sent = 0;
