@@ -330,4 +330,14 @@ export const failedOnce: readonly FailedOnce[] = [
       ...['shortages', 'default-policies', 'steady-homes', 'full-queues', 'paced-windows'],
     ],
   },
+  // An UNSUBACK waited for room in the worker's queue, and its acknowledgements waited for the UNSUBACK.
+  {
+    seed: 1843254880,
+    homes: 3,
+    steps: 200,
+    switches: [
+      ...['delays', 'rewrites', 'streams', 'house', 'crashes', 'calendar', 'slow-starts'],
+      ...['default-policies', 'full-queues', 'paced-windows', 'overflows'],
+    ],
+  },
 ];

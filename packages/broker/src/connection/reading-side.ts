@@ -64,6 +64,8 @@ export abstract class ReadingSide extends SendingSide {
   #unfinishedBytes: number;
   /** Null unless a packet has to wait for room. */
   #lookahead: Lookahead | null;
+  /** The number of open requests whose answers need the client's acknowledgements. */
+  #ackWaits: number;
   /** Resumes reading after a pause for unsent answers. */
   #onDrained: (() => void) | null;
   /** The timer of a pause for a rate limit, overload or other clients' turns. */
@@ -86,6 +88,7 @@ export abstract class ReadingSide extends SendingSide {
     this.#held = false;
     this.#unfinishedBytes = 0;
     this.#lookahead = null;
+    this.#ackWaits = 0;
     this.#onDrained = null;
     this.#pause = null;
   }
@@ -201,6 +204,13 @@ export abstract class ReadingSide extends SendingSide {
     this.#lookahead = new Lookahead(this.reader);
     // Reading has already stopped if the packet first waited for something else, such as a hook.
     if (this.#held) queueMicrotask(() => this.#readAhead());
+  }
+
+  /** Looks ahead of every waiting packet until `work` ends, because it needs the client's acknowledgements. */
+  async lookAheadDuring(work: Promise<void>): Promise<void> {
+    this.#ackWaits += 1;
+    if (this.#held && this.phase === Phase.open) this.lookAhead();
+    await work.finally(() => (this.#ackWaits -= 1));
   }
 
   /**
@@ -448,6 +458,7 @@ export abstract class ReadingSide extends SendingSide {
 
   /** Pauses reading until `pending` settles. */
   #hold(pending: Promise<void>): void {
+    if (this.#ackWaits > 0) this.lookAhead();
     // Read on behind a lone CONNECT, to notice a client that gives up while it is checked.
     this.#stop(this.phase === Phase.connecting && this.reader.rest.length === 0);
     this.#readAhead();
@@ -466,8 +477,9 @@ export abstract class ReadingSide extends SendingSide {
 
   #readAhead(): void {
     if (this.#lookahead === null || !this.#held) return;
-    const { rest } = this.reader;
-    if (this.#lookahead.isNew) this.#scanAhead(this.#lookahead, rest);
+    const { carried, rest } = this.reader;
+    if (this.#lookahead.isNew)
+      this.#scanAhead(this.#lookahead, carried.length > 0 ? Buffer.concat([carried, rest]) : rest);
     if (this.phase === Phase.open && rest.length <= lookaheadBytesMax) this.stream.resume();
   }
 

@@ -1,7 +1,7 @@
 /** An UNSUBSCRIBE ends a membership, and what was acknowledged before it stays owed. [MQTT-3.10.4-2] */
 import { deepEqual, equal, ok } from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import { type Packet, PacketType } from '@godwit/protocol';
+import { encodePacket, type Packet, PacketType } from '@godwit/protocol';
 import type { RawClient } from '@godwit/testkit';
 import { writeSubscription } from '../format/session-record.ts';
 import { formerFilterOf } from '../routing/former-filter.ts';
@@ -167,6 +167,42 @@ test('the backlog of the last worker outlasts a crash right after its UNSUBACK',
   await shop.restart();
   await shop.world.clock.advance(20_000);
   deepEqual(await shop.work(await shop.connect('last', 'a')), numbers(20));
+});
+
+const behindTheRequest: Record<string, Packet[]> = {
+  nothing: [],
+  'a ping': [{ type: PacketType.pingreq }],
+  'a message': [publishOf('other', 'x')],
+  'the same request': [{ ...unsubscribe, packetId: 2 }],
+};
+
+for (const [name, packets] of Object.entries(behindTheRequest))
+  for (const qos of [1, 2] as const)
+    for (const delayMs of [0, 2000])
+      test(`an heir with a full queue is heard if ${name} follows after ${delayMs} ms (QoS ${qos})`, async () => {
+        const shop = await Workshop.open({ limits: { queueMessagesMax: 10 } });
+        const last = await shop.worker('last', 'a', {}, qos);
+        await subscribe(last, 'own', { qos });
+        await shop.send(12, { qos, topic: 'own' });
+        await shop.send(20, { qos }, 12);
+        last.send(unsubscribe);
+        if (delayMs > 0) await shop.world.clock.advance(delayMs);
+        for (const packet of packets) last.send(packet);
+        deepEqual(await shop.work(last), numbers(20));
+      });
+
+test('a packet that is cut in two behind the UNSUBSCRIBE of an heir hides no acknowledgement', async () => {
+  const shop = await Workshop.open({ limits: { queueMessagesMax: 10 } });
+  const last = await shop.worker('last', 'a');
+  await subscribe(last, 'own', { qos: 1 });
+  await shop.send(12, { topic: 'own' });
+  await shop.send(20, {}, 12);
+  await shop.leave(last);
+  for (const byte of encodePacket(publishOf('other', 'x'), 5)!) {
+    last.stream.write(Uint8Array.of(byte));
+    await shop.world.clock.advance(10);
+  }
+  deepEqual(await shop.work(last), numbers(20));
 });
 
 test('a fast worker that waits for its UNSUBACK and then stops loses none of its loans', async () => {

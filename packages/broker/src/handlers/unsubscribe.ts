@@ -143,7 +143,7 @@ async function removeLater(
     !(isRunning && homes?.serves(connection.client.clientId) !== false);
   const end = async (subscription: Subscription<Session>): Promise<void> => {
     if (isOwn(subscription) && !isCalledOff() && groups.dependsOn(subscription))
-      await groups.leave(subscription);
+      await connection.lookAheadDuring(groups.leave(subscription));
     if (!isOwn(subscription)) return;
     if (isCalledOff()) return callOffEnd(subscription);
     postponedEnds.delete(subscription);
