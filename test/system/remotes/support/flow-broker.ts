@@ -44,7 +44,7 @@ export function example(
   return (language, index = 0) => text.split(`\`\`\`${language}\n`)[index + 1].split('\n```')[0];
 }
 
-/** @param tokenFile exists only if the broker has authenticators */
+/** Lists the flows. It signs in with `tokenFile`, which only a broker with authenticators writes. */
 async function flowsAt(adminPort: number, tokenFile: string): Promise<FlowStatus[]> {
   const token = existsSync(tokenFile) && readFileSync(tokenFile, 'utf8').trim();
   const response = await fetch(`http://127.0.0.1:${adminPort}/api/v1/flows`, {
