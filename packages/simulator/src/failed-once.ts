@@ -340,4 +340,25 @@ export const failedOnce: readonly FailedOnce[] = [
       ...['default-policies', 'full-queues', 'paced-windows', 'overflows'],
     ],
   },
+  // A worker left during a split and inherited the backlog, while another was idle.
+  {
+    seed: 12108809,
+    homes: 3,
+    steps: 200,
+    switches: [
+      ...['delays', 'rewrites', 'mount-points', 'stamps', 'schemas', 'rights'],
+      ...['subscribers', 'queues', 'flows', 'presence', 'alarms', 'tuning'],
+      ...['knobs', 'autosave', 'workers', 'meters', 'house', 'crashes'],
+      ...['disk-faults', 'restarts', 'reactions', 'exports', 'changes', 'delayed-syncs'],
+      ...[
+        'stored-rights',
+        'balanced',
+        'every-home',
+        'suspensions',
+        'shortages',
+        'default-policies',
+      ],
+      ...['full-queues', 'paced-windows'],
+    ],
+  },
 ];
