@@ -206,7 +206,7 @@ export abstract class ReadingSide extends SendingSide {
     if (this.#held) queueMicrotask(() => this.#readAhead());
   }
 
-  /** Looks ahead of every waiting packet until `work` ends, because it needs the client's acknowledgements. */
+  /** Lets acknowledgements pass any waiting packet until `work` ends, because `work` needs them to end. */
   async lookAheadDuring(work: Promise<void>): Promise<void> {
     this.#ackWaits += 1;
     if (this.#held && this.phase === Phase.open) this.lookAhead();

@@ -6,7 +6,7 @@ export const nearlyFullFraction = 0.8;
 /** A warning that a queue is filling up. Each level repeats only after the queue has emptied. */
 export interface QueueAlarm {
   readonly clientId: string;
-  /** `nearly-full`: at 80 % of a bound. `full`: a message did not fit, and the policy applies. */
+  /** `nearly-full`: at 80 % of a bound. `full`: the queue has no room, and the policy applies. */
   readonly level: 'nearly-full' | 'full';
   readonly messages: number;
   readonly messagesMax: number;

@@ -60,7 +60,7 @@ export class PeerTable {
   #firstLeaseEndMs = Number.POSITIVE_INFINITY;
   #isDeciding = false;
   #isOpen = false;
-  /** The number of waits that prolong a pause. */
+  /** The number of ended moves whose pause lasts until both homes' filters have arrived. */
   #prolongations = 0;
   readonly #reconciles = new Serializer();
 
@@ -140,7 +140,7 @@ export class PeerTable {
     this.changed.fire();
   }
 
-  /** Begins (1) or ends (-1) a wait during which the pause lasts. */
+  /** Keeps publishers waiting after a move, from a call with 1 until a call with -1. */
   prolongPause(change: 1 | -1): void {
     this.#prolongations += change;
     this.#updatePause();
