@@ -361,4 +361,22 @@ export const failedOnce: readonly FailedOnce[] = [
       ...['full-queues', 'paced-windows'],
     ],
   },
+  // A wrong rule outlasted the wait of a worker's begun QoS 2 jobs, which the check took for a loss.
+  {
+    seed: 9101068,
+    steps: 200,
+    switches: [
+      ...['stamps', 'rights', 'flows', 'streams', 'presence', 'tuning'],
+      ...['knobs', 'workers', 'meters', 'house', 'crashes', 'restarts'],
+      ...['calendar', 'exports', 'changes', 'delayed-syncs', 'balanced', 'every-home'],
+      ...[
+        'suspensions',
+        'shortages',
+        'default-policies',
+        'full-queues',
+        'paced-windows',
+        'overflows',
+      ],
+    ],
+  },
 ];

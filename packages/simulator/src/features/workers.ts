@@ -187,7 +187,11 @@ export class Workers implements Feature {
       world.trace.add(`the workers' rule is ${isWrong ? 'wrong' : 'right'}`);
       this.#isRuleWrong = isWrong;
       for (const { life } of world.machines) void life?.server.broker.reauthorize();
-      await world.advance(isWrong ? random.pick([100, 3000, 40_000]) : arrivalMs);
+      const lastsMs = isWrong ? random.pick([100, 3000, 40_000]) : arrivalMs;
+      await world.advance(lastsMs);
+      // After 30 s a session drops what holds it up, and no other worker may get a begun QoS 2 job.
+      if (lastsMs > 30_000)
+        for (const [number, { owner }] of this.#undone) if (owner) this.#undone.delete(number);
     }
   }
 
