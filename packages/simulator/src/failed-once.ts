@@ -379,4 +379,15 @@ export const failedOnce: readonly FailedOnce[] = [
       ],
     ],
   },
+  // A group's record was removed while a job waited for room to join its queue.
+  {
+    seed: 9101650,
+    homes: 3,
+    steps: 200,
+    switches: [
+      ...['delays', 'rewrites', 'stamps', 'queues', 'presence', 'tuning'],
+      ...['workers', 'house', 'disk-faults', 'exports', 'balanced', 'default-policies'],
+      ...['steady-homes', 'full-queues', 'paced-windows'],
+    ],
+  },
 ];

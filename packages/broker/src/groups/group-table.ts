@@ -192,12 +192,14 @@ export class GroupTable {
   #review(backlog: GroupBacklog): void {
     if (backlog.leavers.length > 0) return;
     const { all, sessions } = backlog.roster;
-    const { router, homes } = this.#context;
+    const { router, homes, durability } = this.#context;
     const hasEnded =
       all.length === 0 && !hasSuspended(router, backlog.filter) && homes?.knowsAll !== false;
     if (this.#emptySeconds.count(backlog, hasEnded) >= emptySecondsMax) backlog.discard();
-    const isUnused = !backlog.keepsMessages && backlog.isEmpty && !this.#opening.has(backlog);
     const stored = backlog.holders.find(({ isDurable }) => isDurable);
+    // A job that waits for room on the disk is in no queue yet, but still needs the record.
+    const isAwaited = stored === undefined ? this.#opening.has(backlog) : durability!.mayRetry;
+    const isUnused = !backlog.keepsMessages && backlog.isEmpty && !isAwaited;
     const waitSeconds = stored === undefined || sessions.length > 0 ? 1 : unusedSecondsMax;
     if (this.#unusedSeconds.count(backlog, isUnused) < waitSeconds) return;
     this.#backlogs.delete(backlog.filter);

@@ -315,3 +315,34 @@ test('the record of a group that has ended is removed', async () => {
   await shop.world.clock.advance(70_000);
   deepEqual([hasRecord(), accepts.held.size], [false, 0]);
 });
+
+/** The ways in which a job meets the full disk of home b, where it waits for a second attempt. */
+const waysToAFullDisk: Record<string, (shop: Workshop) => Promise<unknown>> = {
+  'from another home': shop => shop.send(1),
+  async 'from a publisher that cannot be refused'({ world }) {
+    const old = await world.connected(world.keyOn('b', 'old'), { protocolVersion: 4 });
+    old.send(publishOf('jobs/any', '0', { qos: 1, packetId: 1 }));
+  },
+  async 'as a will'({ world }) {
+    const will = { topic: 'jobs/any', payload: Buffer.from('0'), qos: 1, retain: false } as const;
+    (await world.connected(world.keyOn('b', 'dying'), { will })).stream.destroy();
+  },
+};
+
+for (const [way, sendJob] of Object.entries(waysToAFullDisk))
+  test(`a job that waits for the disk ${way} outlasts its home's last worker`, async () => {
+    const shop = await Workshop.open();
+    const { clock, engines } = shop.world;
+    (await shop.worker('away', 'a')).stream.destroy();
+    const last = await shop.worker('last', 'b', inMemory);
+    await clock.advance(2000);
+    engines.get('b')!.isFull = true;
+    await sendJob(shop);
+    await clock.advance(100);
+    last.stream.destroy();
+    await clock.advance(12_000);
+    engines.get('b')!.setFull(false);
+    deepEqual(await shop.work(await shop.connect('away', 'a')), ['0']);
+    await clock.advance(12_000);
+    ok(!engines.get('b')!.sessions.values.has(`\0${jobsFilter}`));
+  });
