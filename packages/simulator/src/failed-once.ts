@@ -340,7 +340,7 @@ export const failedOnce: readonly FailedOnce[] = [
       ...['default-policies', 'full-queues', 'paced-windows', 'overflows'],
     ],
   },
-  // A worker left during a split and inherited the backlog, while another was idle.
+  // A worker left during a split, and inherited the backlog although the group had other members.
   {
     seed: 12108809,
     homes: 3,
@@ -388,6 +388,26 @@ export const failedOnce: readonly FailedOnce[] = [
       ...['delays', 'rewrites', 'stamps', 'queues', 'presence', 'tuning'],
       ...['workers', 'house', 'disk-faults', 'exports', 'balanced', 'default-policies'],
       ...['steady-homes', 'full-queues', 'paced-windows'],
+    ],
+  },
+  // A new link erased its peer's members for a round trip, and a leaving worker inherited the backlog.
+  {
+    seed: 9201909,
+    homes: 3,
+    steps: 200,
+    switches: [
+      ...['rewrites', 'mount-points', 'stamps', 'schemas', 'rights', 'subscribers'],
+      ...['queues', 'flows', 'tuning', 'autosave', 'workers', 'crashes'],
+      ...['calendar', 'exports', 'changes', 'delayed-syncs', 'stored-rights', 'balanced'],
+      ...[
+        'every-home',
+        'slow-starts',
+        'suspensions',
+        'shortages',
+        'default-policies',
+        'steady-homes',
+      ],
+      ...['full-queues', 'paced-windows', 'pauses'],
     ],
   },
 ];

@@ -249,3 +249,32 @@ for (const other of ['none', 'a', 'b'])
     const stored = [...shop.world.engines.get('a')!.subscriptions.values.keys()];
     ok(!stored.some(one => one.includes('$former')), `${stored}`);
   });
+
+for (const outage of ['crash', 'isolate'] as const)
+  for (const [own, other] of ['ab', 'ba'])
+    for (const seconds of [0, 2, 5, 8, 20])
+      test(`a worker on home ${own} inherits nothing while home ${other} is away (${outage}, ${seconds} s)`, async () => {
+        const shop = await Workshop.open();
+        const leaving = await shop.worker('leaving', own);
+        await shop.send(20);
+        (await shop.worker('other', other, { receiveMaximum: 1 })).stream.destroy();
+        await shop.world.clock.advance(1000);
+        shop.world[outage](other);
+        await shop.leave(leaving);
+        await shop.world.clock.advance(1000 * seconds);
+        await shop.world.heal();
+        deepEqual(await shop.work(leaving), ['0', '1']);
+        deepEqual(await shop.work(await shop.connect('other', other)), numbers(20).slice(2));
+      });
+
+test('a home forgets the members that a restarted peer no longer has', async () => {
+  const shop = await Workshop.open();
+  const last = await shop.worker('last', 'a');
+  await shop.send(20);
+  await shop.worker('other', 'b', { sessionExpiryInterval: 0, receiveMaximum: 1 });
+  shop.world.crash('b');
+  await shop.world.heal();
+  await shop.leave(last);
+  deepEqual(await shop.work(last), numbers(20));
+  await assertForgotten(shop);
+});

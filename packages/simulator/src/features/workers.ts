@@ -34,8 +34,6 @@ interface Job {
   /** The count of {@link CutReturns} when the job was published. */
   readonly cutReturns: number;
   isDone: boolean;
-  /** The workers that left the group during a split. One inherits the job if its home knew no other member. */
-  readonly heirs: string[];
   /** The worker that has got the job with QoS 2 before any other got it; null after QoS 1. */
   owner?: Worker | null;
 }
@@ -245,9 +243,6 @@ export class Workers implements Feature {
     if (filter === undefined) return;
     this.#plant.world.trace.add(`${client.kind.clientId} leaves ${filter}`);
     client.unsubscribe(filter);
-    if (this.#plant.world.isLinked) return;
-    for (const { group, heirs } of this.#jobs.values())
-      if (filterOf(group) === filter) heirs.push(client.kind.clientId);
   }
 
   #publish(count: number): void {
@@ -262,7 +257,7 @@ export class Workers implements Feature {
       this.#lastNumber += 1;
       const packetId = this.#lastNumber;
       const cutReturns = this.#cutReturns.count();
-      const job = { group, qos, isLarge, cutReturns, isDone: false, heirs: [] };
+      const job = { group, qos, isLarge, cutReturns, isDone: false };
       if (group !== 'settings') this.#jobs.set(packetId, job);
       world.trace.add(`${publisher.kind.clientId} > job ${packetId} for ${group} q${qos}`);
       const payload = Buffer.from(`${packetId}`.padEnd(isLarge ? smallBytes : 0));
@@ -369,9 +364,8 @@ export class Workers implements Feature {
 
   /** The jobs that the worker may take, and that were sent to no worker. */
   #waitingFor({ client: { subscribed, kind } }: Worker): number[] {
+    const { world } = this.#plant;
     if (this.#undone.size === 0) return [];
-    const sessionOf = (clientId: string) =>
-      this.#plant.world.lifeOf(clientId)?.server.broker.inspector.session(clientId);
     const held = new Set(this.#workers.flatMap(({ client }) => client.held.map(numberOf)));
     const away = this.#workers.filter(({ client }) => client.kind.isStored && !client.isConnected);
     const hasLimit = kind.version === 5 && kind.maximumPacketSize !== undefined;
@@ -380,15 +374,15 @@ export class Workers implements Feature {
     const open = [...this.#undone]
       .filter(([number]) => !held.has(number))
       .filter(([, job]) => subscribed.has(filterOf(job.group)) && !(job.isLarge && hasLimit))
-      .filter(
-        ([, job]) => !mayBeBegun(job) && !job.heirs.some(id => sessionOf(id)?.queuedMessages),
-      );
+      .filter(([, job]) => !mayBeBegun(job));
     // A stored session keeps what it was sent for 30 s after its connection. If its client returns,
     // it gets those jobs again at the pace of its window.
     let sent = 0;
-    for (const { kind, held } of this.#workers.map(({ client }) => client))
-      if (kind.isStored)
-        sent += Math.max(0, (sessionOf(kind.clientId)?.inflightMessages ?? 0) - held.length);
+    for (const { client } of this.#workers.filter(({ client }) => client.kind.isStored)) {
+      const { clientId } = client.kind;
+      const session = world.lifeOf(clientId)?.server.broker.inspector.session(clientId);
+      sent += Math.max(0, (session?.inflightMessages ?? 0) - client.held.length);
+    }
     return open.length > sent ? open.map(([number]) => number) : [];
   }
 }

@@ -99,7 +99,8 @@ export class PeerLinks {
   }
 
   remove(peer: Peer): void {
-    this.#interests.get(peer)!.clear();
+    this.#interests.get(peer)!.reset();
+    this.#interests.get(peer)!.dropUnconfirmed();
     this.#interests.delete(peer);
     peer.link?.close('');
   }
@@ -207,7 +208,7 @@ export class PeerLinks {
     const { map, context } = this.#table;
     peer.link?.close('');
     this.#warnings.delete(`home ${peer.name}`);
-    this.#interests.get(peer)!.clear();
+    this.#interests.get(peer)!.reset();
     link.counters = peer.counters;
     link.send(Kind.map, map.version, [Buffer.from(JSON.stringify(map))]);
     this.#handlers.onLinked();
@@ -283,6 +284,7 @@ export class PeerLinks {
       case Kind.pong:
         demand(typeof head === 'number' && head <= context.clock.monotonicMs(), 'time');
         peer.leaseUntilMs = head + settings.leaseMs;
+        this.#interests.get(peer)!.dropUnconfirmed();
         // Only now is it certain that the peer has learned whether the numbers begin afresh.
         if (peer.queue.isSuspended) peer.queue.resume(link);
         if (!peer.isKnown) this.#table.update();

@@ -136,6 +136,8 @@ export class RemoteInterest {
   readonly #members = new Map<number, Subscription<RemoteMember>>();
   /** For each group, the number of the peer's members that have `Flag.inMemory`. */
   readonly #inMemory = new Map<string, number>();
+  /** The numbers of the members that only an earlier link has announced. */
+  #unconfirmed = new Set<number>();
   readonly #copies: KeptCopies;
   readonly #hashed: HashedFilters;
 
@@ -186,6 +188,7 @@ export class RemoteInterest {
       this.#members.get(number)?.receiver.refused(...refusal);
       return;
     }
+    this.#unconfirmed.delete(number);
     this.#countInMemory(number, -1);
     if ((flags & Flag.present) === 0) this.#put(this.#members, number, null);
     else if (filter !== undefined) {
@@ -218,14 +221,20 @@ export class RemoteInterest {
     return this.#context.router.groups.get(filter)?.keepsStored === true;
   }
 
-  clear(): void {
-    this.#inMemory.clear();
+  /** Forgets the filters. The members stay until {@link dropUnconfirmed}, so that no group seems deserted. */
+  reset(): void {
+    this.#unconfirmed = new Set(this.#members.keys());
     this.#peer.fullFilters.clear();
     if (this.#hashed.clear(this.#peer)) this.#context.router.noteChange('#');
-    for (const table of [this.#filters, this.#full, this.#members]) {
+    for (const table of [this.#filters, this.#full]) {
       for (const subscription of table.values()) this.#context.router.remove(subscription);
       table.clear();
     }
+  }
+
+  /** Removes the members that the peer has not announced since {@link reset}. */
+  dropUnconfirmed(): void {
+    for (const number of this.#unconfirmed) this.setMember([number, 0, 0]);
   }
 
   #countInMemory(number: number, change: 1 | -1): void {
