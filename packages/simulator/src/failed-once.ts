@@ -410,4 +410,16 @@ export const failedOnce: readonly FailedOnce[] = [
       ...['full-queues', 'paced-windows', 'pauses'],
     ],
   },
+  // After a power cut, a begun QoS 2 job waited for its slow worker, which the check took for a stall.
+  {
+    seed: 9300218,
+    homes: 3,
+    steps: 200,
+    switches: [
+      ...['delays', 'rewrites', 'mount-points', 'schemas', 'queues', 'flows'],
+      ...['tuning', 'knobs', 'autosave', 'workers', 'meters', 'house'],
+      ...['crashes', 'calendar', 'exports', 'delayed-syncs', 'balanced', 'every-home'],
+      ...['slow-starts', 'shortages', 'default-policies', 'full-queues', 'paced-windows'],
+    ],
+  },
 ];

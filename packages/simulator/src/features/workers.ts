@@ -363,7 +363,8 @@ export class Workers implements Feature {
   }
 
   /** The jobs that the worker may take, and that were sent to no worker. */
-  #waitingFor({ client: { subscribed, kind } }: Worker): number[] {
+  #waitingFor(worker: Worker): number[] {
+    const { subscribed, kind } = worker.client;
     const { world } = this.#plant;
     if (this.#undone.size === 0) return [];
     const held = new Set(this.#workers.flatMap(({ client }) => client.held.map(numberOf)));
@@ -374,7 +375,7 @@ export class Workers implements Feature {
     const open = [...this.#undone]
       .filter(([number]) => !held.has(number))
       .filter(([, job]) => subscribed.has(filterOf(job.group)) && !(job.isLarge && hasLimit))
-      .filter(([, job]) => !mayBeBegun(job));
+      .filter(([, job]) => !mayBeBegun(job) && (job.owner ?? worker) === worker);
     // A stored session keeps what it was sent for 30 s after its connection. If its client returns,
     // it gets those jobs again at the pace of its window.
     let sent = 0;
