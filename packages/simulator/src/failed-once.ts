@@ -422,4 +422,16 @@ export const failedOnce: readonly FailedOnce[] = [
       ...['slow-starts', 'shortages', 'default-policies', 'full-queues', 'paced-windows'],
     ],
   },
+  // A publisher still paused for a delayed sync when the workers' rule went wrong.
+  {
+    seed: 9300555,
+    steps: 200,
+    switches: [
+      ...['delays', 'rewrites', 'mount-points', 'stamps', 'schemas', 'rights'],
+      ...['subscribers', 'queues', 'flows', 'streams', 'presence', 'alarms'],
+      ...['workers', 'meters', 'restarts', 'calendar', 'reactions', 'changes'],
+      ...['delayed-syncs', 'stored-rights', 'balanced', 'every-home', 'slow-starts', 'suspensions'],
+      ...['shortages', 'database', 'full-queues', 'paced-windows', 'pauses'],
+    ],
+  },
 ];

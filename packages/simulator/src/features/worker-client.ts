@@ -33,6 +33,8 @@ export class WorkerClient {
   onAccepted: (packetId: number) => void = () => {};
   /** The number of this connection's UNSUBSCRIBE packets that have no answer yet. */
   openUnsubscribes = 0;
+  /** The same for its PUBLISH packets. */
+  openPublishes = 0;
   #stream: ByteStream | null = null;
   readonly #requested = new Map<number, string>();
   #lastId = 0;
@@ -77,6 +79,7 @@ export class WorkerClient {
   }
 
   send(packet: Packet): void {
+    if (packet.type === PacketType.publish) this.openPublishes += 1;
     this.#stream?.write(encodePacket(packet, this.kind.version)!);
   }
 
@@ -107,6 +110,7 @@ export class WorkerClient {
     this.isConnected = false;
     this.held.length = 0;
     this.openUnsubscribes = 0;
+    this.openPublishes = 0;
     this.subscribed.clear();
     stream?.destroy();
   }
@@ -126,6 +130,7 @@ export class WorkerClient {
       this.send({ type: PacketType.pubcomp, packetId: packet.packetId, reasonCode: 0 });
     } else if (packet.type === PacketType.puback || packet.type === PacketType.pubrec) {
       const { packetId, reasonCode } = packet;
+      this.openPublishes -= 1;
       if (reasonCode < 0x80) this.onAccepted(packetId);
       if (reasonCode < 0x80 && packet.type === PacketType.pubrec)
         this.send({ type: PacketType.pubrel, packetId, reasonCode: 0 });

@@ -179,7 +179,9 @@ export class Workers implements Feature {
     await world.advance(arrivalMs);
     if (world.wellSinceMs + arrivalMs > world.clock.wallMs()) return;
     // The broker may still be reading the burst of a publisher that pauses for the disk.
-    const isReading = this.#acceptedAtMs + arrivalMs / 2 > world.clock.wallMs();
+    const isReading =
+      this.#publishers.some(({ openPublishes }) => openPublishes > 0) ||
+      this.#acceptedAtMs + arrivalMs / 2 > world.clock.wallMs();
     if (isReading && world.switches.has('pauses')) return;
     for (const isWrong of [true, false]) {
       world.trace.add(`the workers' rule is ${isWrong ? 'wrong' : 'right'}`);
