@@ -434,4 +434,21 @@ export const failedOnce: readonly FailedOnce[] = [
       ...['shortages', 'database', 'full-queues', 'paced-windows', 'pauses'],
     ],
   },
+  // A message was too large for a connection that had ended before its slow publisher saw the answer.
+  {
+    seed: 9300887,
+    steps: 200,
+    switches: [
+      ...['delays', 'stamps', 'queues', 'flows', 'alarms', 'knobs'],
+      ...['meters', 'house', 'calendar', 'delayed-syncs', 'balanced', 'slow-starts'],
+      ...[
+        'takeovers',
+        'default-policies',
+        'steady-homes',
+        'full-queues',
+        'paced-windows',
+        'overflows',
+      ],
+    ],
+  },
 ];

@@ -144,8 +144,6 @@ export class Model implements ConnectionModelEvents {
     const hadNoRoom = this.#isTroubled || this.#troubleEndedMs + settledMs > session.startedMs;
     const isNew = this.ledger.wallMs() - session.startedMs < settledMs;
     if (hadNoRoom && isNew && session.isDurable && !session.isOnRecord) client.isVague = true;
-    const sizeMax = connection.connect?.properties?.maximumPacketSize;
-    if (sizeMax !== undefined) session.pastSizeLimits.push({ sizeMax, until: this.ledger.now });
     this.#over(client, connection);
   }
 
@@ -315,6 +313,8 @@ export class Model implements ConnectionModelEvents {
     client.connection = null;
     const session = client.session!;
     const nowMs = this.ledger.wallMs();
+    const sizeMax = connection.connect?.properties?.maximumPacketSize;
+    if (sizeMax !== undefined) session.pastSizeLimits.push({ sizeMax, until: this.ledger.now });
     const { goodbye } = connection;
     if (goodbye?.expirySeconds !== undefined) session.expirySeconds = goodbye.expirySeconds;
     const { expirySeconds } = session;
@@ -361,8 +361,8 @@ export class Model implements ConnectionModelEvents {
     if (session.startedAt >= message.firstIn || session.endedAt !== never) return;
     const sizeMax = connection?.connect?.properties?.maximumPacketSize ?? never;
     if (message.sizeMax > (isAgain ? session.sizeLeast : sizeMax)) return;
-    // With autosave, a message goes out before its publisher is answered.
-    const met = this.ledger.autosaveMs > 0 ? session.pastSizeLimits : [];
+    // A message may go out before its answer: with autosave, or if its publisher does not read.
+    const met = session.pastSizeLimits;
     if (met.some(one => one.until >= message.firstIn && message.sizeMax > one.sizeMax)) return;
     const { isSure, qosMin, shares } = session.entitlement(message, keptAt);
     // With a shared subscription too, the model cannot tell which copy the session got.
