@@ -451,4 +451,14 @@ export const failedOnce: readonly FailedOnce[] = [
       ],
     ],
   },
+  // An overflow refused a subscriber's message because another home kept a copy of it for a group.
+  {
+    seed: 9301038,
+    homes: 3,
+    steps: 200,
+    switches: [
+      ...['delays', 'rewrites', 'mount-points', 'tuning', 'knobs', 'house'],
+      ...['calendar', 'balanced', 'steady-homes', 'full-queues', 'paced-windows', 'overflows'],
+    ],
+  },
 ];

@@ -19,6 +19,7 @@ import { quotaOf } from '../../load/quota.ts';
 import type { Message } from '../../message/message.ts';
 import { releaseSoon } from '../../message/release-soon.ts';
 import type { OtherHomes } from '../../routing/other-homes.ts';
+import type { QueueGate } from '../../routing/queue-gate.ts';
 import type { Router } from '../../routing/router.ts';
 import { Delivery } from '../../session/delivery.ts';
 import type { OverflowStorage, QueueOverflow, QueueOwner } from '../../session/session-queue.ts';
@@ -35,6 +36,7 @@ export interface OverflowContext {
   readonly memory: MemoryBudget;
   readonly router: Router;
   readonly homes: OtherHomes | null;
+  readonly queueGate: QueueGate;
 }
 
 /** A log that can have overflows. */
@@ -121,8 +123,9 @@ export class Overflows implements OverflowStorage {
   /** Writes an entry for a delivery, or holds an equal one. @returns its position; 0 for a refusal */
   hold(delivery: Delivery): number {
     const { message, qos, retain, identifiers, groupFilter: share } = delivery;
-    // The home that keeps a copy of this message knows it by its object in memory.
-    if (this.#context.homes?.isCopyOpen(message)) return 0;
+    const { homes, queueGate } = this.#context;
+    // Another home's copy protects a job only in memory, so it comes here only if it would be lost.
+    if (!queueGate.isForced && homes?.isCopyOpen(message)) return 0;
     if (this.#newest[0]?.delivery.message !== message) this.release();
     const equal = this.#newest.find(one => haveSameTerms(one.delivery, delivery));
     if (equal !== undefined && this.log.hold(equal.at)) return equal.at;
