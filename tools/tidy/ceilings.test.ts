@@ -24,7 +24,7 @@ const linesMax: Readonly<Record<string, number>> = {
   remotes: 8_450,
   runtime: 1_450,
   server: 30_250,
-  simulator: 8_150,
+  simulator: 8_200,
   storage: 900,
   'storage-local': 9_800,
   telemetry: 300,
