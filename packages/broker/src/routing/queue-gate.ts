@@ -21,7 +21,7 @@ const runBytes = 256 * 1024;
 export class QueueGate {
   /** True if any reader refuses new messages while its queue is full. */
   hasRefusingReader = false;
-  /** Another home has acknowledged the current message, so every queue has to take it. */
+  /** The current message is acknowledged already, so it is lost unless a queue takes it. */
   isForced = false;
   /** A receiver that has to take the current message, because it is the only one that can. */
   owed: Receiver | null = null;

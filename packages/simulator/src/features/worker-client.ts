@@ -33,7 +33,7 @@ export class WorkerClient {
   onAccepted: (packetId: number) => void = () => {};
   /** The number of this connection's UNSUBSCRIBE packets that have no answer yet. */
   openUnsubscribes = 0;
-  /** The same for its PUBLISH packets. */
+  /** The number of this connection's PUBLISH packets that have no answer yet. */
   openPublishes = 0;
   #stream: ByteStream | null = null;
   readonly #requested = new Map<number, string>();

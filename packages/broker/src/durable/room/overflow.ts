@@ -125,7 +125,7 @@ export class Overflows implements OverflowStorage {
     const { message, qos, retain, identifiers, groupFilter: share } = delivery;
     const { homes, queueGate } = this.#context;
     // Another home's copy protects a job only in memory, so it comes here only if it would be lost.
-    if (!queueGate.isForced && homes?.isCopyOpen(message)) return 0;
+    if (share !== null && !queueGate.isForced && homes?.isCopyOpen(message)) return 0;
     if (this.#newest[0]?.delivery.message !== message) this.release();
     const equal = this.#newest.find(one => haveSameTerms(one.delivery, delivery));
     if (equal !== undefined && this.log.hold(equal.at)) return equal.at;

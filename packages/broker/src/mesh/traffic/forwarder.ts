@@ -168,7 +168,7 @@ export class Forwarder {
     const mustWait = table.isQuiet && message.qos > 0;
     if (!mustWait) {
       if (this.#offer(message, filter, except, hops)) return true;
-      queueGate.isForced = except === null;
+      queueGate.isForced = true;
       const isTaken = this.#offer(message, filter, except, Math.max(hops, settlingHops));
       queueGate.isForced = false;
       if (isTaken) return true;

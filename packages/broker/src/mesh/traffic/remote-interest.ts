@@ -136,7 +136,7 @@ export class RemoteInterest {
   readonly #members = new Map<number, Subscription<RemoteMember>>();
   /** For each group, the number of the peer's members that have `Flag.inMemory`. */
   readonly #inMemory = new Map<string, number>();
-  /** The numbers of the members that only an earlier link has announced. */
+  /** The numbers of the members that the peer has not announced on its current link yet. */
   #unconfirmed = new Set<number>();
   readonly #copies: KeptCopies;
   readonly #hashed: HashedFilters;
@@ -221,7 +221,10 @@ export class RemoteInterest {
     return this.#context.router.groups.get(filter)?.keepsStored === true;
   }
 
-  /** Forgets the filters. The members stay until {@link dropUnconfirmed}, so that no group seems deserted. */
+  /**
+   * Forgets the filters, because a new link announces everything again. The members stay until
+   * {@link dropUnconfirmed}, or a worker that leaves meanwhile would take itself for the last one.
+   */
   reset(): void {
     this.#unconfirmed = new Set(this.#members.keys());
     this.#peer.fullFilters.clear();
