@@ -3,12 +3,13 @@ import { createInternalRecord, removeInternalRecord } from '../durable/internal-
 import { groupOwner } from '../format/session-record.ts';
 import type { Message } from '../message/message.ts';
 import { isFormerFilter, subscribedFilterOf } from '../routing/former-filter.ts';
-import { Subscription } from '../routing/subscription.ts';
+import { type Member, Subscription } from '../routing/subscription.ts';
 import { Session } from '../session/session.ts';
 import { GroupBacklog } from './group-backlog.ts';
 import type { GroupContext } from './group-context.ts';
 import { restoreRecords } from './group-records.ts';
 import { JobReturns } from './job-returns.ts';
+import { accepts } from './roster.ts';
 import { hasSuspended, updateMark } from './suspension-marks.ts';
 
 /** While a member moves between homes, its group may seem empty for a moment. */
@@ -31,6 +32,8 @@ export class GroupTable {
   /** For how long each backlog has had no member anywhere, or no use on this home. */
   readonly #emptySeconds = new Streaks();
   readonly #unusedSeconds = new Streaks();
+  /** The workers that have left a group to others, and may still hold jobs of it. */
+  readonly #debtors = new Set<Session>();
   /** The former memberships from version 0.9.0 or older that have not been handed their backlog yet. */
   readonly #formers = new Set<Subscription<Session>>();
 
@@ -92,6 +95,7 @@ export class GroupTable {
   /** Passes the unsent jobs of a worker that has left its group to the other workers, if there are any. */
   async returnUnsent({ filter, receiver }: Subscription<Session>): Promise<void> {
     if (!this.#backlogs.has(filter) || !this.#context.router.groups.has(filter)) return;
+    this.#debtors.add(receiver);
     await new Promise<void>(next => this.#context.clock.defer(next));
     await this.#returns.returnUnsent(receiver);
   }
@@ -108,6 +112,10 @@ export class GroupTable {
       if (local.length + remote.length > 0) for (const session of suspended) workers.add(session);
       void this.#open(backlog);
       this.#review(backlog);
+    }
+    for (const session of this.#debtors) {
+      if (session.load === 0 || session.worker === null) this.#debtors.delete(session);
+      else if (!session.isConnected) workers.add(session);
     }
     for (const { worker, isConnected, load } of workers) worker?.sample(isConnected, load);
     this.#returns.tick(workers);
@@ -232,7 +240,13 @@ export class GroupTable {
     const { router, clock } = this.#context;
     const filter = subscribedFilterOf(memberFilter);
     const backlog = this.#backlogs.get(filter);
-    if (from.subscriptions.get(filter) === undefined && from.withdrawn.has(filter)) {
+    const hasLeft = from.subscriptions.get(filter) === undefined;
+    // A home without a worker has no queue for the jobs that a former worker has abandoned.
+    const goesElsewhere =
+      !from.isConnected &&
+      !backlog?.keepsMessages &&
+      router.groups.get(filter)?.members.some(one => isTaker(one, message));
+    if (hasLeft && (from.withdrawn.has(filter) || goesElsewhere)) {
       router.redeliver(message, filter, from, clock.steadyMs());
       return true;
     }
@@ -252,6 +266,12 @@ export class GroupTable {
     const isOwed = hasWaited || roster.all.length === 0;
     return isOwed && roster.waitsForRight(message) && backlog.add(message);
   }
+}
+
+function isTaker(member: Member, message: Message): boolean {
+  const { qos, receiver } = member;
+  const hasRoom = receiver.isConnected && receiver.hasRoomFor?.(message.size) !== false;
+  return qos > 0 && hasRoom && accepts(member, message);
 }
 
 /** Counts the ticks for which a condition has held without a break. */

@@ -278,3 +278,19 @@ test('a home forgets the members that a restarted peer no longer has', async () 
   deepEqual(await shop.work(last), numbers(20));
   await assertForgotten(shop);
 });
+
+for (const disk of ['automatic', 'none'] as const)
+  for (const home of ['a', 'b'])
+    for (const stayMs of [0, 60_000])
+      test(`a worker on home ${home} gets the jobs that a former one abandons after ${stayMs} ms (disk: ${disk})`, async () => {
+        const shop = await Workshop.open({}, { disk });
+        const leaving = await shop.worker('leaving', 'a', { receiveMaximum: 20 });
+        await shop.send(20);
+        equal((await shop.hold(leaving)).length, 20);
+        const other = await shop.worker('other', home);
+        await shop.leave(leaving);
+        await shop.world.clock.advance(stayMs);
+        leaving.stream.destroy();
+        deepEqual(await shop.work(other, 33), numbers(20));
+        deepEqual(await shop.work(await shop.connect('leaving', 'a')), []);
+      });
