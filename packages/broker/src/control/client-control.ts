@@ -171,6 +171,7 @@ export class ClientControl {
   }
 
   reauthorize(isMeant?: (client: ClientInfo) => boolean): Promise<number> {
+    this.#context.hookRunner.rulesChangedAtMs = this.#context.clock.monotonicMs();
     return this.#reauthorize(client => isMeant === undefined || isMeant(hookClient(client)));
   }
 

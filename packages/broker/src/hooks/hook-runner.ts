@@ -39,6 +39,8 @@ interface Queued {
 export class HookRunner {
   /** Counts calls of `Broker.reauthorize`. An answer that was pending across one may be stale. */
   rulesVersion: number = 0;
+  /** The monotonic time of the last such call. */
+  rulesChangedAtMs: number = Number.NEGATIVE_INFINITY;
   readonly #hooks: AsyncHooks;
   readonly #clock: DatelessClock;
   readonly #limits: Limits;

@@ -159,6 +159,43 @@ for (const disk of ['none', 'automatic'] as const)
       deepEqual(await wake('102'), ['102']);
     });
 
+    for (const firstMs of [0, 40_000])
+      test(`loses nothing to a second slip, ${firstMs} ms after the first has begun to hold up`, async () => {
+        const { shop, client, set, dropped } = await stopped();
+        await published(shop.boss, 'free', '100');
+        await shop.hold(client, firstMs / 1000);
+        client.stream.destroy();
+        await shop.world.clock.advance(100);
+        await set(right);
+        const before = dropped();
+        await shop.send(20, {}, 10);
+        await published(shop.boss, 'free', '101');
+        await shop.world.clock.advance(600_000);
+        await set({ maySubscribe: false });
+        const meter = await shop.connect('consumer', 'a');
+        const got = await shop.work(meter, 25);
+        await set(right);
+        got.push(...(await shop.work(meter, 1)));
+        const owed = [...numbers(20).slice(10), '101'];
+        deepEqual([owed.filter(text => !got.includes(text)), dropped()], [[], before]);
+      });
+
+    test('lets commands reach a meter although the rules change before each wake', async () => {
+      const { shop, client, set } = await stopped();
+      client.stream.destroy();
+      const wakes: string[][] = [];
+      for (const command of ['100', '101', '102', '103']) {
+        await shop.world.clock.advance(60_000);
+        await shop.send(3);
+        await published(shop.boss, 'free', command);
+        await set({});
+        const meter = await shop.connect('consumer', 'a');
+        wakes.push(await shop.work(meter, 0.2));
+        meter.stream.destroy();
+      }
+      deepEqual(wakes, [[], ['100', '101'], [], ['102', '103']]);
+    });
+
     test('never waits for a message that only a receive filter hides', async () => {
       const { shop, set, dropped, waits } = await open({}, disk);
       const first = await shop.connect('consumer', 'a');

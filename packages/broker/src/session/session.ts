@@ -535,6 +535,7 @@ export class Session extends Deadline implements SharedReceiver, QueueOwner {
     this.forgetWithdrawn();
     if (this.outlet !== null) this.feeds?.detach();
     this.outlet = outlet;
+    this.context.sessions.rightWaits.get(this)?.followRules();
     openWindow(this, receiveMaximum);
     this.worker?.reset();
     this.#isCatchingUp = this.context.queueQos0;

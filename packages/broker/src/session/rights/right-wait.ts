@@ -43,6 +43,8 @@ export class RightWait extends Deadline {
   #sinceMs: number | null = null;
   /** The bound is reached, so the forbidden messages go. */
   #isOver = false;
+  /** New rules have prolonged the wait. That happens once, or frequent changes would never let it end. */
+  #isProlonged = false;
   /** The queue's `added` at the last stop. */
   #addedAtStop = 0;
   #isReviewDue = false;
@@ -66,7 +68,23 @@ export class RightWait extends Deadline {
   restart(): void {
     this.#sinceMs = null;
     this.#isOver = false;
+    this.#isProlonged = false;
     this.#searched = '';
+  }
+
+  /**
+   * Counts the time from a recent change of the rules. Call it when the client returns, because its
+   * right may have come back and gone again meanwhile.
+   */
+  followRules(): void {
+    const { clock, hookRunner } = this.#session.context;
+    const changedAtMs = hookRunner.rulesChangedAtMs;
+    if (this.#sinceMs === null || changedAtMs <= this.#sinceMs) return;
+    if (clock.monotonicMs() - changedAtMs >= holdUpMsMax) return;
+    if (this.#isProlonged && !this.#isOver) return;
+    this.restart();
+    this.#sinceMs = changedAtMs;
+    this.#isProlonged = true;
   }
 
   /**
