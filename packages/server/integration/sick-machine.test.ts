@@ -8,6 +8,7 @@ import { isLongRun } from '@godwit/testkit/internal';
 import type { ByteStream } from '@godwit/transport';
 import { LinkPort } from '../src/cluster/door/link-port.ts';
 import { HomeTerm } from '../src/cluster/failover/home-term.ts';
+import { stopObstacles } from '../src/cluster/index.ts';
 import { TestCluster } from '../src/testing/test-cluster.ts';
 
 /** Three machines, each with a node and a log server. One of them runs no home. */
@@ -281,6 +282,7 @@ test('a node whose disk has ended its term gets a home again when it returns', a
   await cluster.until(
     () => /last term/.test(`${cluster.status.problems}`) && !holders().has(victim),
   );
+  match(stopObstacles(cluster.status).join(), /last term/);
   isFailing = false;
   cluster.condition(victim).mend();
   await cluster.until(() => holders().has(victim));

@@ -19,7 +19,6 @@ const harmless: readonly Alarm['code'][] = [
   'resize-blocked',
   'routing-unfit',
   'setting-differs',
-  'term-failed',
   'version-differs',
 ];
 
