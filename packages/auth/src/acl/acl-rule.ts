@@ -105,7 +105,9 @@ export function aclRule(value: unknown, place: string | RulePlace): AclRule {
   const topics = texts(value, 'topics');
   const bad = topics.find(topic => !isTopicFilter(placeholders(topic, 'x')));
   if (bad !== undefined) {
-    const expected = 'topic filters, in which + and # each fill a level, and # comes last';
+    const expected = bad.startsWith('$share/')
+      ? 'the filter without $share/GROUP/, which also covers shared subscriptions'
+      : 'topic filters, in which + and # each fill a level, and # comes last';
     throw new AclRuleError('topics', `has ${JSON.stringify(bad)}; expected ${expected}`);
   }
   const subject = subjectOf(value);

@@ -84,9 +84,10 @@ async function subscribe(values: Values, clock: Clock): Promise<number> {
   }
   const wrong = [...filters, ...unsubscribe].find(filter => parseTopicFilter(filter) === null);
   if (wrong !== undefined) {
-    throw new UsageError(
-      `${JSON.stringify(wrong)} is not a topic filter; + stands for a whole level, and # for the last levels, as in -t 'house/+/lamp/#'`,
-    );
+    const advice = wrong.startsWith('$share/')
+      ? `a shared one has a group's name and then a filter, as in -t '$share/workers/jobs/#'`
+      : `+ stands for a whole level, and # for the last levels, as in -t 'house/+/lamp/#'`;
+    throw new UsageError(`${JSON.stringify(wrong)} is not a topic filter; ${advice}`);
   }
   if (filters.some(isQueue) && (values.filterOut !== undefined || values.retainedOnly)) {
     throw new UsageError(

@@ -202,6 +202,16 @@ suite('authenticators and rules', () => {
       'acl.toml:7: rules.1: expected either allow or deny',
       'acl.toml:3: groups.ops: expected a list of user names',
     ]);
+    for (const [text, fault] of [
+      ['[rules]', 'acl.toml:1: rules: expected [[rules]], with double brackets, above each rule'],
+      [
+        '[[rules]]\nallow = ["subscribe"]\ntopics = ["$share/g/a"]',
+        'acl.toml:3: rules.0: topics has "$share/g/a"; expected the filter without $share/GROUP/, which also covers shared subscriptions',
+      ],
+    ]) {
+      await write('acl.toml', text);
+      deepEqual(await faults(`[acl]\nfile = ${at('acl.toml')}\n`), [fault]);
+    }
     await write('acl.toml', 'rules = [');
     equal((await faults(`[acl]\nfile = ${at('acl.toml')}\n`))[0].slice(0, 11), 'acl.toml:1:');
     await write('acl', 'user ada\ntopic of what\n\nusr eve\n');

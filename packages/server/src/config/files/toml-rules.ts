@@ -23,7 +23,10 @@ export function* aclOfToml(file: string, text: string): Steps<Acl> {
     }
     if (!Array.isArray(rules) || count + rules.length > rulesMax) {
       const place = layers.placeOf(['rules']);
-      throw new ConfigError([{ place, message: `rules: expected at most ${rulesMax} [[rules]]` }]);
+      const expected = Array.isArray(rules)
+        ? `at most ${rulesMax} [[rules]]`
+        : '[[rules]], with double brackets, above each rule';
+      throw new ConfigError([{ place, message: `rules: expected ${expected}` }]);
     }
     for (const [at, rule] of rules.entries()) {
       stage.push(...ruleOf(rule, at, `rules.${count + at}`, layers, issues));
