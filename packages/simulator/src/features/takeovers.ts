@@ -52,6 +52,7 @@ export function takeovers({ world, random }: Plant): Feature {
     machine.abandon();
     machine.boot(false);
     if (await world.clock.advanceUntil(() => machine.isReady, takeoverMsMax)) {
+      world.wellSinceMs = world.clock.wallMs();
       const subscriber = await subscribe();
       // No lease can protect an open connection from a clock that stands still.
       if (fault === 'suspended' && old.isReady) {
