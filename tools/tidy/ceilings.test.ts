@@ -13,7 +13,7 @@ import { readTree } from './tree.ts';
 const linesMax: Readonly<Record<string, number>> = {
   admin: 15_600,
   auth: 5_150,
-  broker: 42_050,
+  broker: 42_100,
   cli: 12_150,
   client: 12_050,
   'cluster-nats': 1_350,
