@@ -294,3 +294,20 @@ for (const disk of ['automatic', 'none'] as const)
         deepEqual(await shop.work(other, 33), numbers(20));
         deepEqual(await shop.work(await shop.connect('leaving', 'a')), []);
       });
+
+for (const other of ['is offline', 'is full', 'has QoS 0', 'has left'])
+  test(`a former worker keeps its jobs while the worker on another home ${other}`, async () => {
+    const shop = await Workshop.open({ limits: { queueMessagesMax: 20 } });
+    const leaving = await shop.worker('leaving', 'a', { receiveMaximum: 20 });
+    await shop.send(20);
+    equal((await shop.hold(leaving)).length, 20);
+    const worker = await shop.worker('other', 'b', {}, other === 'has QoS 0' ? 0 : 1);
+    await shop.leave(leaving);
+    if (other === 'is offline') worker.stream.destroy();
+    if (other === 'has left') await shop.leave(worker);
+    if (other === 'is full')
+      for (const text of numbers(50)) await published(shop.boss, 'jobs/more', text);
+    leaving.stream.destroy();
+    await shop.world.clock.advance(40_000);
+    deepEqual(await shop.work(await shop.connect('leaving', 'a')), numbers(20));
+  });

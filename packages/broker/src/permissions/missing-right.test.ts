@@ -159,25 +159,37 @@ for (const disk of ['none', 'automatic'] as const)
       deepEqual(await wake('102'), ['102']);
     });
 
-    for (const firstMs of [0, 40_000])
-      test(`loses nothing to a second slip, ${firstMs} ms after the first has begun to hold up`, async () => {
+    for (const firstSeconds of [0.1, 40])
+      test(`loses nothing to a second slip after a first one of ${firstSeconds} s`, async () => {
         const { shop, client, set, dropped } = await stopped();
-        await published(shop.boss, 'free', '100');
-        await shop.hold(client, firstMs / 1000);
-        client.stream.destroy();
-        await shop.world.clock.advance(100);
-        await set(right);
-        const before = dropped();
-        await shop.send(20, {}, 10);
-        await published(shop.boss, 'free', '101');
-        await shop.world.clock.advance(600_000);
-        await set({ maySubscribe: false });
-        const meter = await shop.connect('consumer', 'a');
-        const got = await shop.work(meter, 25);
-        await set(right);
-        got.push(...(await shop.work(meter, 1)));
-        const owed = [...numbers(20).slice(10), '101'];
-        deepEqual([owed.filter(text => !got.includes(text)), dropped()], [[], before]);
+        const sleep = (meter: RawClient): Promise<void> => {
+          meter.stream.destroy();
+          return shop.world.clock.advance(100);
+        };
+        let meter = client;
+        for (const command of ['100', '101']) {
+          await published(shop.boss, 'free', '200');
+          await shop.work(meter, firstSeconds);
+          await sleep(meter);
+          // A wake under the same rules prolongs nothing.
+          meter = await shop.connect('consumer', 'a');
+          await shop.work(meter, 0.1);
+          await sleep(meter);
+          await set(right);
+          const before = dropped();
+          await shop.send(20, {}, 10);
+          await published(shop.boss, 'free', command);
+          await shop.world.clock.advance(600_000);
+          await set({ maySubscribe: false });
+          meter = await shop.connect('consumer', 'a');
+          const got = await shop.work(meter, 25);
+          await set(right);
+          got.push(...(await shop.work(meter, 1)));
+          const owed = [...numbers(20).slice(10), command];
+          deepEqual([owed.filter(text => !got.includes(text)), dropped()], [[], before]);
+          await shop.send(10);
+          await set({ maySubscribe: false });
+        }
       });
 
     test('lets commands reach a meter although the rules change before each wake', async () => {
